@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.stream.Stream;
 
 /** What the first bytes tell about a file of a VM. */
 public enum FileKind {
@@ -34,6 +35,17 @@ public enum FileKind {
     return isDisk(head, numbers) || isKernel(head, numbers, Files.size(file))
         ? DISK_OR_KERNEL
         : UNKNOWN;
+  }
+
+  /**
+   * Whether the first 2048 bytes of a file are those of a file system, a GPT, or a container such
+   * as qcow2.
+   */
+  public static boolean isDiskImage(byte[] bytes) {
+    String head = new String(bytes, ISO_8859_1);
+    return bytes.length >= HEAD_BYTES
+        && (isDisk(head, ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN))
+            || Stream.of("QFI\373", "KDMV", "vhdxfile", "LUKS\272\276").anyMatch(head::startsWith));
   }
 
   private static boolean isDisk(String head, ByteBuffer numbers) {

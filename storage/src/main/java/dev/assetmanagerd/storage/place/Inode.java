@@ -96,6 +96,10 @@ record Inode(Path path, Map<String, Object> attributes) {
     return ((int) get("mode") & KIND) == 0120000;
   }
 
+  boolean isBlockDevice() {
+    return ((int) get("mode") & KIND) == 0060000;
+  }
+
   boolean isOther() {
     return !isRegularFile() && !isDirectory() && !isSymbolicLink();
   }

@@ -102,6 +102,10 @@ public final class VmFile {
     return !Origins.of(inode).isEmpty() && isWritable();
   }
 
+  int uid() {
+    return inode.uid();
+  }
+
   public boolean isWritable() {
     return inode.permissions().contains(PosixFilePermission.OWNER_WRITE);
   }

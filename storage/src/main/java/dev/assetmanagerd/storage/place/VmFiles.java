@@ -11,6 +11,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -24,7 +25,7 @@ import java.util.stream.Stream;
  * held before it is checked. For one thread.
  */
 public final class VmFiles implements AutoCloseable {
-  private static final int MAX_LISTED = 256;
+  public static final int MAX_LISTED = 256;
 
   private final HeldPaths held = new HeldPaths();
   private final HeldPath directory;
@@ -104,6 +105,25 @@ public final class VmFiles implements AutoCloseable {
     TargetNames.checkName(name);
     opened.remove(name);
     Files.deleteIfExists(directory.path().resolve(name));
+  }
+
+  /**
+   * Whether a name is a symbolic link or a block device. Either can be a disk, but is never opened.
+   */
+  public boolean isLinkOrBlockDevice(String name) throws IOException {
+    Inode inode = Inode.of(directory.path().resolve(name));
+    return inode != null && (inode.isSymbolicLink() || inode.isBlockDevice());
+  }
+
+  /**
+   * Whether only root or a file's owner can have linked it into this directory, so that reading it
+   * gives nobody new access.
+   */
+  public boolean isLinkedByOwner(VmFile file) throws IOException {
+    Inode inode = directory.inode();
+    return (inode.uid() == 0 || inode.uid() == file.uid())
+        && !inode.permissions().contains(PosixFilePermission.GROUP_WRITE)
+        && !inode.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
   /** Whether the running request has made this file. */

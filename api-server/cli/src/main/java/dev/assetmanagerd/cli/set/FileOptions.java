@@ -40,6 +40,12 @@ public final class FileOptions {
       description = "Leaves out a prepared file on purpose. May be given several times.")
   private List<String> omit = new ArrayList<>();
 
+  @Option(
+      names = "--disk",
+      paramLabel = "NAME",
+      description = "Includes this file as a disk, whatever its name. May be given several times.")
+  private List<String> disks = new ArrayList<>();
+
   public List<String> omitted() {
     return omit;
   }
@@ -47,7 +53,13 @@ public final class FileOptions {
   /** Takes arguments of the form NAME or NAME=SOURCE. */
   public List<SnapshotFile> applyTo(List<String> arguments) {
     List<SnapshotFile> files = new ArrayList<>();
-    for (String file : arguments) {
+    List<String> all = new ArrayList<>(arguments);
+    for (String disk : disks) {
+      if (all.stream().noneMatch(file -> file.split("=", 2)[0].equals(disk))) {
+        all.add(disk);
+      }
+    }
+    for (String file : all) {
       if (file.endsWith("=")) {
         throw new ParameterException(
             command.commandLine(), '"' + file + "\" is not NAME or NAME=SOURCE");
@@ -60,6 +72,7 @@ public final class FileOptions {
               .setShared(shared.contains(parts[0]))
               .setFull(full.contains(parts[0]))
               .setDiff(diffs.contains(parts[0]))
+              .setDisk(disks.contains(parts[0]))
               .build());
     }
     List<String> names = files.stream().map(SnapshotFile::getName).toList();

@@ -44,6 +44,13 @@ final class ResumeCheck {
     List<String> warnings = new ArrayList<>(set.snapshot().getWarningsList());
     note.getDoubtsList()
         .forEach(doubt -> warnings.add("snapshot " + id + " is doubtful: " + doubt.getReason()));
+    for (String volume : note.getUses().getVolumesList()) {
+      if (!layout.names.isClaimed(volume)) {
+        warnings.add(
+            "%s is missing: it was in the VM's directory and may be a disk, but the save %s does not include it"
+                .formatted(ApiErrors.quoted(volume), id));
+      }
+    }
     if (note.hasUses()
         ? note.getUses().getMonitorCount() == 0
         : own.stream()

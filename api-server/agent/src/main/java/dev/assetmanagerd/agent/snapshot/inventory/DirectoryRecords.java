@@ -160,6 +160,8 @@ public final class DirectoryRecords {
               .setLast(set)
               .setHolder(request.getPreparedFor())
               .setMonitor(request.getMonitor());
+      // A reused directory may still have files that the VMM wrote in an earlier run.
+      find(directory).ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
       placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
       for (PlacementItem item : placed.items()) {
         var file =

@@ -7,7 +7,9 @@ import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.image.Ext4Header;
+import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.util.Arrays;
@@ -30,20 +32,26 @@ public record FileFacts(
   public enum Trait {
     WRITABLE,
     HARD_LINKED,
+    /** It is hard-linked, and only root or its owner can have done that. */
+    LINKED_BY_OWNER,
     /** A prepare has created it as a writable file of this VM. */
     PREPARED_DISK,
     EXT4,
+    /** It begins like a disk of any known format. */
+    DISK_IMAGE,
     /** It begins like a migration stream of QEMU. */
     QEMU_STATE
   }
 
-  static FileFacts read(String name, VmFile file) throws IOException {
+  static FileFacts read(VmFiles directory, String name, VmFile file) throws IOException {
     byte[] head = headOf(file);
     Optional<Ext4Header> ext4 = Ext4Header.of(head);
     Map<Trait, Boolean> traits = new EnumMap<>(Trait.class);
     traits.put(Trait.WRITABLE, file.isWritable());
     traits.put(Trait.HARD_LINKED, file.hasOtherLinks());
     traits.put(Trait.PREPARED_DISK, file.isOwnDisk());
+    traits.put(Trait.LINKED_BY_OWNER, file.hasOtherLinks() && directory.isLinkedByOwner(file));
+    traits.put(Trait.DISK_IMAGE, ext4.isPresent() || FileKind.isDiskImage(head));
     traits.put(Trait.EXT4, ext4.isPresent());
     traits.put(
         Trait.QEMU_STATE,

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import com.google.common.collect.ImmutableSortedMap;
 import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
@@ -12,11 +13,11 @@ import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -25,32 +26,45 @@ import java.util.stream.Stream;
  * Only {@link #read} does I/O.
  *
  * @param files the regular files, by name
+ * @param linksAndDevices the names of symbolic links and block devices
+ * @param complete false if the directory has more entries than are listed
  */
-public record Inventory(DirectoryRecord record, ImmutableSortedMap<String, FileFacts> files) {
-  private static final Pattern DISK_ENDING = Pattern.compile("\\.(img|ext4|xfs|qcow2)$");
+public record Inventory(
+    DirectoryRecord record,
+    ImmutableSortedMap<String, FileFacts> files,
+    Set<String> linksAndDevices,
+    boolean complete) {
 
   /**
    * The listing of a directory is limited, so recorded and named files are also looked up by name.
    */
   public static Inventory read(VmFiles directory, DirectoryRecord record, List<SnapshotFile> named)
       throws IOException {
-    Set<String> names = new TreeSet<>(directory.names());
+    List<String> listed = directory.names();
+    Set<String> names = new TreeSet<>(listed);
     names.addAll(List.of(Manifests.FILE_NAME, SettingsFile.NAME));
     names.addAll(record.getPlacedMap().keySet());
     record.getLast().getVariant().getFilesList().forEach(file -> names.add(file.getName()));
     named.stream().limit(Manifests.MAX_FILES).map(SaveRequest::sourceOf).forEach(names::add);
     ImmutableSortedMap.Builder<String, FileFacts> files = ImmutableSortedMap.naturalOrder();
+    Set<String> linksAndDevices = new HashSet<>();
     for (String name : names) {
       Optional<VmFile> file = directory.find(name);
       if (file.isPresent()) {
-        files.put(name, FileFacts.read(name, file.get()));
+        files.put(name, FileFacts.read(directory, name, file.get()));
+      } else if (listed.contains(name) && directory.isLinkOrBlockDevice(name)) {
+        linksAndDevices.add(name);
       }
     }
-    return new Inventory(record, files.buildOrThrow());
+    return new Inventory(
+        record,
+        files.buildOrThrow(),
+        Set.copyOf(linksAndDevices),
+        listed.size() < VmFiles.MAX_LISTED);
   }
 
   Inventory withRecord(DirectoryRecord other) {
-    return new Inventory(other, files);
+    return new Inventory(other, files, linksAndDevices, complete);
   }
 
   public Optional<FileFacts> find(String name) {
@@ -79,32 +93,33 @@ public record Inventory(DirectoryRecord record, ImmutableSortedMap<String, FileF
    */
   Set<String> disks() {
     Set<String> names = recordedDisks();
-    unrecorded().filter(Inventory::isAddedDisk).forEach(file -> names.add(file.name()));
+    // Whoever links a disk may keep it outside on purpose, and link it again at the next start.
+    unrecorded()
+        .filter(
+            file -> NewDisks.isDisk(file) && file.is(Trait.WRITABLE) && !file.is(Trait.HARD_LINKED))
+        .forEach(file -> names.add(file.name()));
     return names;
   }
 
-  /** The files that may have a role which the agent has not recorded. */
-  private Stream<FileFacts> unrecorded() {
-    Set<String> vmmFiles = vmmFiles();
-    return files.values().stream()
-        .filter(
-            file ->
-                !record.containsPlaced(file.name())
-                    && !vmmFiles.contains(file.name())
-                    && !file.name().equals(SettingsFile.NAME));
+  /** All that may be a disk, and that no prepare has placed. */
+  Set<String> possibleDisks() {
+    Set<String> names = new TreeSet<>(Sets.filter(linksAndDevices, NewDisks::mayBeDisk));
+    unrecorded().filter(NewDisks::mayBeDisk).forEach(file -> names.add(file.name()));
+    names.removeAll(record.getPlacedMap().keySet());
+    return names;
   }
 
-  private static boolean isAddedDisk(FileFacts file) {
-    FileRole role = FileRole.of(file.name(), true);
-    return file.is(Trait.WRITABLE)
-        && !file.is(Trait.HARD_LINKED)
-        && file.sizeBytes() > 0
-        && ((role == FileRole.DISK && DISK_ENDING.matcher(file.name()).find())
-            || (role != FileRole.MEMORY && file.is(Trait.EXT4)));
+  /** The files that were neither prepared nor saved as memory or state. */
+  private Stream<FileFacts> unrecorded() {
+    Set<String> known = vmmFiles();
+    known.addAll(record.getVmmSourcesList());
+    known.addAll(record.getPlacedMap().keySet());
+    known.add(SettingsFile.NAME);
+    return files.values().stream().filter(file -> !known.contains(file.name()));
   }
 
   /** The names of memory and state in the VM's earlier saves. */
-  Set<String> vmmFiles() {
+  public Set<String> vmmFiles() {
     return Stream.of(record.getPrepared(), record.getLast())
         .flatMap(set -> FileRole.monitorFiles(set.getVariant(), set.getInfo().getNote()).stream())
         .collect(Collectors.toCollection(TreeSet::new));

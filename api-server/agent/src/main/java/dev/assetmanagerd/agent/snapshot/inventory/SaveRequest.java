@@ -50,7 +50,9 @@ public record SaveRequest(
     }
     Map<String, FileRole> roles = new HashMap<>();
     for (SnapshotFile file : call.getFilesList()) {
-      roles.put(file.getName(), FileRole.of(file.getName(), file.getShared()));
+      roles.put(
+          file.getName(),
+          file.getDisk() ? FileRole.DISK : FileRole.of(file.getName(), file.getShared()));
     }
     return new SaveRequest(
         call,

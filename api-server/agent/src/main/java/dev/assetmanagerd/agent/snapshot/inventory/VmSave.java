@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.inventory;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
@@ -8,6 +9,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.FileUses;
 import dev.assetmanagerd.set.v1.SnapshotFile;
@@ -18,7 +20,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -45,7 +46,7 @@ public final class VmSave {
     List<SnapshotFile> files = new ArrayList<>();
     Map<String, FileRole> roles = new LinkedHashMap<>();
     for (SnapshotFile file : call.getFilesList()) {
-      FileRole role = disks.contains(file.getName()) ? FileRole.DISK : roleOf(file);
+      FileRole role = roleOf(file);
       roles.put(file.getName(), role);
       files.add(file.toBuilder().setShared(file.getShared() || role == FileRole.MEMORY).build());
       if (!record.containsPlaced(file.getSource())) {
@@ -86,31 +87,50 @@ public final class VmSave {
   }
 
   /**
-   * Returns UNKNOWN rather than guess: a disk that was taken for memory would be dropped at the
-   * next boot.
+   * What the caller declares comes first, then what earlier saves have recorded, then a guess. In
+   * doubt it returns UNKNOWN, because a disk that was taken for memory would be dropped at the next
+   * boot.
    */
   private FileRole roleOf(SnapshotFile file) {
-    FileRole role = FileRole.of(file.getName(), true);
-    Optional<FileFacts> source = inventory.find(SaveRequest.sourceOf(file));
-    if (role != FileRole.UNKNOWN || source.isEmpty()) {
-      return role;
-    }
-    if (source.get().is(Trait.QEMU_STATE)) {
-      return FileRole.STATE;
-    }
-    if (names(FileRole.MEMORY) && names(FileRole.STATE)) {
+    String name = file.getName();
+    if (file.getDisk() || inventory.recordedDisks().contains(name)) {
       return FileRole.DISK;
     }
-    return (file.getShared() || file.getDiff()) && !names(FileRole.MEMORY)
-        ? FileRole.MEMORY
-        : FileRole.UNKNOWN;
+    FileRole byName = FileRole.of(name, true);
+    FileFacts source = inventory.files().get(SaveRequest.sourceOf(file));
+    if (source == null) {
+      return byName;
+    }
+    if (inventory.disks().contains(name) && source.is(Trait.DISK_IMAGE)) {
+      return FileRole.DISK;
+    }
+    if (byName != FileRole.UNKNOWN) {
+      return byName;
+    }
+    if (source.is(Trait.QEMU_STATE)) {
+      return FileRole.STATE;
+    }
+    boolean likeMemory = file.getShared() || file.getDiff() || inventory.vmmFiles().contains(name);
+    if (likeMemory && !names(FileRole.MEMORY)) {
+      return FileRole.MEMORY;
+    }
+    // Beside memory or state alone, a name such as "vm.raw" could be the other of the two.
+    boolean disk =
+        names(FileRole.MEMORY) == names(FileRole.STATE)
+            ? (names(FileRole.MEMORY) || NewDisks.isDisk(source))
+            : source.is(Trait.DISK_IMAGE);
+    return disk ? FileRole.DISK : FileRole.UNKNOWN;
   }
 
   private boolean names(FileRole role) {
-    return call.getFilesList().stream().anyMatch(file -> FileRole.of(file.getName(), true) == role);
+    return call.getFilesList().stream()
+        .anyMatch(file -> !file.getDisk() && FileRole.of(file.getName(), true) == role);
   }
 
-  /** The roles as the save records them, for later saves and other hosts. */
+  /**
+   * The roles as the save records them, for later saves and other hosts. Disks that are left out
+   * are listed as volumes, so that each prepare can report them as missing.
+   */
   private FileUses uses(Map<String, FileRole> roles) {
     boolean sharedRoot =
         Maps.filterValues(record.getPlacedMap(), placed -> !placed.getWritable()).keySet().stream()
@@ -126,7 +146,11 @@ public final class VmSave {
             uses.addOverlays(name);
           }
         });
-    return uses.build();
+    Set<String> leftOut = inventory.possibleDisks();
+    leftOut.removeAll(roles.keySet());
+    call.getOmitList().forEach(leftOut::remove);
+    call.getFilesList().forEach(file -> leftOut.remove(file.getSource()));
+    return uses.addAllVolumes(Iterables.limit(leftOut, Manifests.MAX_FILES)).build();
   }
 
   private boolean hasLabel(String name, String label) {

@@ -54,7 +54,9 @@ final class FileSelection {
     if (unchangedLinks.contains(name)) {
       return inherited(KnownSets.file(history.origin(), name).orElseThrow(), shared);
     }
-    requireNoOtherLinks(file.source());
+    if (!history.isOwnLinkedDisk(file)) {
+      requireNoOtherLinks(file.source());
+    }
     return new PlannedFile(
         newEntry(name, file.source(), shared).build(),
         file.isDiff() ? PlannedFile.Kind.DIFF : PlannedFile.Kind.FULL,

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
+import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -9,13 +11,16 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 
 /** The rules that apply only to SaveVm, where the agent chooses most of the files. */
 final class OwnerRules {
   private OwnerRules() {}
 
-  static void check(SaveInput input) {
+  static void check(SaveInput input, Findings findings) {
+    input.with(FileRole.DISK).forEach(disk -> checkDeclaredDisk(disk, input.inventory()));
+    warnOfLeftOutDisks(input, findings);
     input.files().forEach(file -> check(file, input.record()));
     if (input.vmmFiles().isEmpty()) {
       for (String name : input.inventory().unsavedStates()) {
@@ -33,7 +38,7 @@ final class OwnerRules {
       throw ApiErrors.invalid(
           "files",
           file.name(),
-          "may be memory, state or a disk; call it memory or state, with this file as its source, or end a disk's name with .img");
+          "may be memory, state or a disk; call it memory or state, with this file as its source, or declare it as a disk (--disk)");
     }
     if (file.role() == FileRole.DISK
         && file.sizeBytes() == 0
@@ -50,6 +55,34 @@ final class OwnerRules {
       throw rejected(
           "files: %s is from before the VM was prepared here; take a new snapshot",
           file.source().name());
+    }
+  }
+
+  private static void checkDeclaredDisk(SaveFile disk, Inventory inventory) {
+    if (disk.requested().getDisk() && inventory.vmmFiles().contains(disk.name())) {
+      throw ApiErrors.invalid(
+          "files",
+          disk.name(),
+          "is the name of the VM's memory or state; save the disk under another name");
+    }
+  }
+
+  private static void warnOfLeftOutDisks(SaveInput input, Findings findings) {
+    for (String name : input.request().set().getNote().getUses().getVolumesList()) {
+      if (!input.request().mentions(name)) {
+        findings.warn(
+            quoting(
+                input.inventory().linksAndDevices().contains(name)
+                    ? "%s is not saved, because it is a symbolic link or a device. If it is a disk of the VM, put the file itself there; otherwise name it in omit (--omit)"
+                    : "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)",
+                name));
+      }
+    }
+    if (!input.inventory().complete()) {
+      findings.warn(
+          "the directory has "
+              + VmFiles.MAX_LISTED
+              + " entries or more, so a new disk is saved only if you declare it (--disk)");
     }
   }
 }

@@ -15,6 +15,7 @@ import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.set.v1.Variant;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Turns a save into a plan, or throws the error for its caller. */
 public final class Validation {
@@ -50,7 +51,7 @@ public final class Validation {
     SaveRequest request = history.request();
     Findings findings = new Findings();
     if (request.isByOwner()) {
-      OwnerRules.check(history.input());
+      OwnerRules.check(history.input(), findings);
     } else {
       PublishWarnings.add(history, findings);
     }
@@ -92,6 +93,14 @@ public final class Validation {
         next.removeSkippedDiffs(file.name()).clearDiffDoubt();
       }
     }
+    next.clearVmmSources()
+        .addAllVmmSources(
+            Stream.concat(
+                    input.vmmFiles().stream().map(file -> file.source().name()),
+                    record.getVmmSourcesList().stream())
+                .distinct()
+                .limit(Manifests.MAX_FILES)
+                .toList());
     if (!record.hasPrepared()) {
       // The saved files are then the only sign that the directory still holds the same VM.
       Sets.difference(record.getPlacedMap().keySet(), input.inventory().files().keySet())

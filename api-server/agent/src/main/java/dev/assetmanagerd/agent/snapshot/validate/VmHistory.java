@@ -12,6 +12,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
@@ -147,11 +148,21 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
         .toList();
   }
 
+  /** Whether a disk may be saved although it has other hard links. */
+  boolean isOwnLinkedDisk(SaveFile file) {
+    Placed placed = record().getPlacedMap().get(file.source().name());
+    return request().isByOwner()
+        && file.role() == FileRole.DISK
+        && file.source().is(Trait.LINKED_BY_OWNER)
+        && (placed == null || placed.getWritable());
+  }
+
   /** The hard links that may be files of the origin, by the names of those. */
   Map<String, FileFacts> linksToOrigin() {
     Map<String, FileFacts> links = new HashMap<>();
     for (SaveFile file : input.files()) {
       if (!file.isDiff()
+          && !isOwnLinkedDisk(file)
           && KnownSets.file(origin, file.name())
               .filter(old -> !old.getAssetId().isEmpty())
               .isPresent()) {

@@ -1,0 +1,182 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.storage.file.FileModes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Which files of its directory a SaveVm includes. */
+class DiskSelectionTest extends SaveFixture {
+  @BeforeEach
+  void boot() throws IOException {
+    prepare(FIRECRACKER);
+  }
+
+  @Test
+  void saveHasTheDisksTheSettingsAndTheSharedFiles() throws IOException {
+    write(SettingsFile.NAME, "settings");
+    write("disk.log", "x".repeat(64 << 10));
+    write("initrd.img", "not a disk");
+    pauseFull();
+    Publication save = save(paused().setCheckpoint("before"));
+    assertThat(names(save))
+        .containsExactly("memory", "state", "disk", "vmlinux", SettingsFile.NAME);
+    assertThat(warnings(save)).isEmpty();
+    assertThat(stored(save, "disk")).isEqualTo("a disk");
+    assertThat(stored(save, "vmlinux")).isEqualTo("kernel");
+    assertThat(save.getContent().getMembersList())
+        .extracting(Asset::getId)
+        .containsExactly("kernel");
+    assertThat(save.getContent().getHistoryList()).containsExactly(save.getToken(), "image");
+    assertThat(save.getSet().getSaveNumber()).isEqualTo(1);
+    assertThat(save.getSet().getNote().getCheckpoint()).isEqualTo("before");
+    assertThat(save.getSet().getNote().getUses().getMonitorList())
+        .containsExactly("memory", "state");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "data.raw, x",
+    "data.vmdk, x",
+    "OVMF_VARS.fd, x",
+    "data.img, x",
+    "data, XFSB",
+    "state.img, KDMV"
+  })
+  void diskIsRecognisedByItsNameOrItsFirstBytes(String name, String start) throws IOException {
+    write(name, start + pages("d"));
+    Publication save = save(stopped());
+    assertThat(stored(save, name)).isEqualTo(start + pages("d"));
+    assertThat(warnings(save)).isEmpty();
+  }
+
+  @Test
+  void newDiskOfAStoppedVmCanBeNamed() throws IOException {
+    write("data.raw", "data");
+    assertThat(names(save(stopped().addFiles(file("data.raw"))))).contains("data.raw");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"vol1", "ram.img", "app-state"})
+  void declaredDiskKeepsItsRoleWhateverItsName(String name) throws IOException {
+    write(name, "first");
+    resume(save(stopped().addFiles(file(name).setDisk(true))));
+    write(name, "second");
+    Publication save = save(stopped());
+    assertThat(stored(save, name)).isEqualTo("second");
+    assertThat(save.getSet().getNote().getUses().getMonitorList()).isEmpty();
+  }
+
+  @Test
+  void fileOfUnknownRoleIsADiskOnlyBesideMemoryAndState() throws IOException {
+    write("vol1", "data");
+    assertThatThrownBy(() -> save(stopped().addFiles(file("vol1")))).hasMessageContaining("--disk");
+    pauseFull();
+    save(paused().addFiles(file("vol1")));
+    assertThat(names(save(stopped()))).containsExactly("disk", "vol1", "vmlinux");
+    assertThat(warnings(save(stopped().addOmit("vol1")))).isEmpty();
+  }
+
+  @Test
+  void memoryIsNeverMistakenForADisk() throws IOException {
+    pauseInto("guest.raw", 'a', 0);
+    assertThat(names(save(paused("guest.raw", false)))).doesNotContain("guest.raw");
+    assertThatThrownBy(() -> save(stopped().addFiles(file("state").setDisk(true))))
+        .hasMessageContaining("another name");
+    Publication save = save(stopped());
+    assertThat(names(save)).containsExactly("disk", "vmlinux");
+    assertThat(warnings(save)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "hard link, data.ext4",
+    "symbolic link, data",
+    "copy, blob",
+    "copy, ram.img",
+    "copy, state.img"
+  })
+  void possibleDiskThatIsLeftOutIsReportedUntilItIsOmitted(String how, String name)
+      throws IOException {
+    Path volume = Files.writeString(home.resolve("volume"), "d".repeat(64 << 10));
+    switch (how) {
+      case "hard link" -> Files.createLink(vm.resolve(name), volume);
+      case "symbolic link" -> Files.createSymbolicLink(vm.resolve(name), volume);
+      default -> Files.copy(volume, vm.resolve(name));
+    }
+    Publication save = save(stopped());
+    assertThat(names(save)).doesNotContain(name);
+    assertThat(warnings(save)).singleElement().asString().contains(name, "not saved");
+    assertThat(save.getSet().getNote().getUses().getVolumesList()).containsExactly(name);
+    assertThat(save(stopped().addOmit(name)).getSet().getNote().getUses().getVolumesList())
+        .isEmpty();
+  }
+
+  @Test
+  void hardLinkedDiskIsSavedOnlyIfNobodyElseCanHaveLinkedIt() throws IOException {
+    Files.createLink(vm.resolve("data.img"), Files.writeString(home.resolve("volume"), "data"));
+    var call = stopped().addFiles(file("data.img"));
+    for (String mode : List.of("rwxrwx---", "rwx---rwx")) {
+      FileModes.setPermissions(vm, mode);
+      assertThatThrownBy(() -> save(call)).hasMessageContaining("other hard links");
+    }
+    FileModes.setPermissions(vm, "rwxr-xr-x");
+    assertThat(stored(save(call), "data.img")).isEqualTo("data");
+  }
+
+  @Test
+  void symbolicLinkIsNeverFollowed() throws IOException {
+    Files.createSymbolicLink(
+        vm.resolve("data.img"), Files.writeString(home.resolve("volume"), "data"));
+    assertThatThrownBy(() -> save(stopped().addFiles(file("data.img").setDisk(true))))
+        .hasMessageContaining("not a regular file");
+  }
+
+  @Test
+  void replacedKernelIsSavedAsTheVmHasIt() throws IOException {
+    write("vmlinux", "another kernel");
+    assertThat(stored(save(stopped()), "vmlinux")).isEqualTo("another kernel");
+  }
+
+  @Test
+  void diskThatIsEmptyOrGoneIsRejected() throws IOException {
+    write("disk", "");
+    assertThatThrownBy(() -> save(stopped())).hasMessageContaining("0 bytes");
+    Files.delete(vm.resolve("disk"));
+    assertThatThrownBy(() -> save(stopped())).isInstanceOf(NoSuchFileException.class);
+    assertThatThrownBy(() -> save(stopped().addOmit("disk")))
+        .hasMessageContaining("nothing to save");
+  }
+
+  @Test
+  void pausedVmLosesItsMemoryOnlyOnPurpose() throws IOException {
+    pauseFull();
+    assertThatThrownBy(() -> save(stopped())).hasMessageContaining("the VMM has written");
+    assertThatThrownBy(() -> save(paused().removeFiles(1)))
+        .hasMessageContaining("lacks the VM's file \"state\"");
+    write("memory.new", "memory");
+    assertThatThrownBy(() -> save(paused().removeFiles(0)))
+        .hasMessageContaining("as the source of the memory");
+    assertThat(names(save(stopped().addOmit("state")))).containsExactly("disk", "vmlinux");
+  }
+
+  @Test
+  void publishCannotForgetADiskThatTheVmHasWritten() throws IOException {
+    pauseFull();
+    assertThatThrownBy(() -> publish(request().removeFiles(2)))
+        .hasMessageContaining("has written to");
+  }
+}
