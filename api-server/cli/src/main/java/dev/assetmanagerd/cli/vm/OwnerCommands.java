@@ -118,6 +118,12 @@ final class OwnerCommands {
 
     @Mixin private FileOptions marks = new FileOptions();
 
+    @Option(
+        names = "--assume-consistent",
+        description =
+            "Accepts memory and state although a disk was modified later, or the host has rebooted since.")
+    private boolean assumeConsistent;
+
     @Option(names = "--release", description = "Frees the VM once this save is durable.")
     private boolean release;
 
@@ -156,6 +162,7 @@ final class OwnerCommands {
       var request =
           SaveVmRequest.newBuilder()
               .setName(name)
+              .setAssumeConsistent(assumeConsistent)
               .addAllFiles(marks.applyTo(files))
               .addAllOmit(marks.omitted())
               .setRelease(release)

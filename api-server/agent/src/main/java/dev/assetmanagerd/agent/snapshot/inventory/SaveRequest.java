@@ -86,6 +86,11 @@ public record SaveRequest(
     return all;
   }
 
+  /** Whether the caller vouches that memory, state and disks are from the same point in time. */
+  public boolean assumesConsistency() {
+    return call instanceof SaveVmRequest save && save.getAssumeConsistent();
+  }
+
   /** Whether it includes or omits a file explicitly. */
   public boolean mentions(String name) {
     return omit.contains(name) || roles.containsKey(name);

@@ -1,13 +1,19 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
+
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.inventory.NewDisks;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
+import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -15,6 +21,9 @@ import java.util.Map;
 
 /** Checks that memory, state and disks are from the same point in time. */
 record PointInTimeRules(VmHistory history, Findings findings) {
+  /** Other VMMs than Firecracker may flush or close their disks just after a snapshot. */
+  private static final Duration FLUSH_TIME = Duration.ofSeconds(1);
+
   void check() {
     DirectoryRecord record = history.record();
     checkAgainst(
@@ -28,6 +37,46 @@ record PointInTimeRules(VmHistory history, Findings findings) {
       checkAgainst(
           record.getOfferedMap(),
           "%s was saved before the VM last wrote to its disk; take a full snapshot");
+    }
+    if (!history.request().assumesConsistency()) {
+      checkDisksAreOlder();
+    }
+  }
+
+  /**
+   * Firecracker flushes the disks before it writes a snapshot, so a later write means that the
+   * guest has run again.
+   */
+  private void checkDisksAreOlder() {
+    SaveInput input = history.input();
+    // In a directory that the caller has filled, the times show only the order of copying.
+    if (!input.record().hasPrepared()
+        || input.vmmFiles().stream().noneMatch(file -> file.isNewTo(input.record()))) {
+      return;
+    }
+    long snapshotNanos =
+        input.vmmFiles().stream()
+            .mapToLong(file -> file.source().modifiedNanos())
+            .max()
+            .orElseThrow();
+    for (SaveFile disk : input.with(FileRole.DISK)) {
+      long laterNanos = disk.source().modifiedNanos() - snapshotNanos;
+      if (laterNanos <= 0
+          || history.isAsPrepared(disk.name(), disk.source())
+          || NewDisks.isAuxiliary(disk.name())) {
+        continue;
+      }
+      if (history.isFirecracker() && history.request().isByOwner()) {
+        throw rejected(
+            "files: the disk %s was modified after memory and state, so the guest has run since its snapshot. Take a full snapshot, and keep the VM paused until the save returns. If the guest has not run, set assume_consistent (--assume-consistent)",
+            disk.name());
+      }
+      if (laterNanos > FLUSH_TIME.toNanos()) {
+        findings.warn(
+            quoting(
+                "the disk %s was modified after memory and state; if the guest has run since its snapshot, resuming this save can corrupt that disk",
+                disk.name()));
+      }
     }
   }
 

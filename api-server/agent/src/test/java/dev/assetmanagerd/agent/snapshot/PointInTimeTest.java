@@ -1,0 +1,73 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.attribute.FileTime;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Memory is saved only with the disks of the same point in time. */
+class PointInTimeTest extends SaveFixture {
+  @Test
+  void newerDiskIsRejectedForFirecrackerUnlessTheCallerVouchesForIt() throws IOException {
+    prepare(FIRECRACKER);
+    pauseFull();
+    write("disk", "later");
+    assertThatThrownBy(() -> save(paused()))
+        .hasMessageContaining("modified after memory and state");
+    assertThat(journal.all()).isEmpty();
+    assertThat(stored(save(paused().setAssumeConsistent(true)), "disk")).isEqualTo("later");
+  }
+
+  @Test
+  void diskFromTheSameClockTickIsAccepted() throws IOException {
+    prepare(FIRECRACKER);
+    pauseFull();
+    Files.setLastModifiedTime(vm.resolve("disk"), FileTime.from(now));
+    write("config.json", "{}");
+    assertThat(warnings(save(paused().addFiles(file("config.json"))))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"qemu 9, 0, 0", "qemu 9, 2, 1", "'', 2, 1"})
+  void otherVmmsGetAWarningIfTheDiskIsMuchNewer(String vmm, int seconds, int warnings)
+      throws IOException {
+    prepare(vmm);
+    pauseFull();
+    now = now.plusSeconds(seconds);
+    write("disk", "later");
+    assertThat(warnings(save(paused()))).hasSize(warnings);
+  }
+
+  @Test
+  void memoryThatTheVmWasResumedFromIsOutdatedOnceItHasRun() throws IOException {
+    prepare(FIRECRACKER);
+    pauseFull();
+    resume(save(paused()));
+    assertThat(warnings(save(paused("memory", false)))).isEmpty();
+    pauseFull();
+    assertThatThrownBy(() -> save(paused("memory", false)))
+        .hasMessageContaining("was resumed from");
+  }
+
+  @Test
+  void snapshotFromBeforeThePrepareIsRejected() throws IOException {
+    pauseFull();
+    prepare("qemu");
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining("before the VM was prepared");
+  }
+
+  @Test
+  void oldStateBesideNewMemoryIsRejectedForASaveAndDoubtedForAPublish() throws IOException {
+    prepare(FIRECRACKER);
+    pauseFull();
+    save(paused());
+    touch("saved");
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining("\"state\" is still the file");
+    assertThat(doubts(request())).containsExactly("state");
+  }
+}
