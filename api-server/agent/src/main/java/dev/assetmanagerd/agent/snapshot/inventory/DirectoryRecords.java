@@ -174,7 +174,8 @@ public final class DirectoryRecords {
         }
         record.putPlaced(item.fileName(), file.build());
       }
-      DirectoryRecord fresh = record.build();
+      DirectoryRecord fresh =
+          record.putAllStaleFiles(StaleFiles.atPrepare(directory, record.build())).build();
       DirectoryRecord next =
           directory.isNew(Placement.MANIFEST)
               ? fresh

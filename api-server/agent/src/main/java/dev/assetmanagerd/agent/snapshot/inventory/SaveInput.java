@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
@@ -21,8 +22,10 @@ import java.util.stream.Collectors;
  * A request with all that validation needs to know about the VM's directory.
  *
  * @param files those of the request that exist
+ * @param staleFiles the other files that hold older memory, as the record keeps them
  */
-public record SaveInput(SaveRequest request, Inventory inventory, List<SaveFile> files) {
+public record SaveInput(
+    SaveRequest request, Inventory inventory, List<SaveFile> files, Map<String, Diff> staleFiles) {
   static SaveInput read(VmFiles directory, SaveRequest request, Inventory inventory)
       throws IOException {
     List<SaveFile> files = new ArrayList<>();
@@ -38,7 +41,8 @@ public record SaveInput(SaveRequest request, Inventory inventory, List<SaveFile>
                 dataOf(directory.file(source.name()), file.getDiff())));
       }
     }
-    return new SaveInput(request, inventory, List.copyOf(files));
+    return new SaveInput(
+        request, inventory, List.copyOf(files), StaleFiles.after(directory, inventory, files));
   }
 
   private static List<Data> dataOf(VmFile file, boolean diff) throws IOException {
@@ -71,7 +75,7 @@ public record SaveInput(SaveRequest request, Inventory inventory, List<SaveFile>
   }
 
   public SaveInput withRecord(DirectoryRecord record) {
-    return new SaveInput(request, inventory.withRecord(record), files);
+    return new SaveInput(request, inventory.withRecord(record), files, staleFiles);
   }
 
   public DirectoryRecord record() {

@@ -39,6 +39,12 @@ record DiffRules(VmHistory history, Findings findings) {
               + file.sizeBytes()
               + " bytes");
     }
+    Diff stale = record.getStaleFilesMap().get(file.source().stamp().getIdentity());
+    if (stale != null && covers(file, stale)) {
+      throw rejected(
+          "files: the diff in %s still has pages from before the VM's last save, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff",
+          file.source().name());
+    }
     List<String> bases = bases(file);
     if (!named.isEmpty() && !bases.contains(named)) {
       throw rejected(

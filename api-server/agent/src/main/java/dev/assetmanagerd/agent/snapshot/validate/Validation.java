@@ -87,7 +87,9 @@ public final class Validation {
             .setMonitor(history.vmm())
             .putAllPublished(input.stamps())
             .clearLastDiffs()
-            .putAllLastDiffs(diffs);
+            .putAllLastDiffs(diffs)
+            .clearStaleFiles()
+            .putAllStaleFiles(input.staleFiles());
     for (SaveFile file : input.files()) {
       if (file.isNewTo(record)) {
         next.removeSkippedDiffs(file.name()).clearDiffDoubt();

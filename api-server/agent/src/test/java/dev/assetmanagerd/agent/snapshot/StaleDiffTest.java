@@ -1,0 +1,72 @@
+package dev.assetmanagerd.agent.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.v1.Publication;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Each test begins after a full snapshot in "full" and a diff of page 1 in "diff". */
+class StaleDiffTest extends SaveFixture {
+  @BeforeEach
+  void saveFullAndDiff() throws IOException {
+    prepare(FIRECRACKER);
+    saveFull("full", 'a');
+    assertThat(saveDiff("diff", 'b', 1)).isEqualTo(pages("abaaaaaa"));
+  }
+
+  @Test
+  void diffFileFromBeforeTheLastFullSnapshotIsRejected() throws IOException {
+    saveFull("full", 'c');
+    restart();
+    assertThatThrownBy(() -> saveDiff("diff", 'd', 2)).hasMessageContaining("delete that file");
+  }
+
+  @Test
+  void diffIntoAnOlderFullSnapshotIsRejected() {
+    assertThatThrownBy(() -> saveDiff("full", 'd', 2)).hasMessageContaining("delete that file");
+  }
+
+  @Test
+  void diffFileOfAnEarlierRunIsRejected() throws IOException {
+    resume(saveFull("full", 'c'));
+    assertThatThrownBy(() -> saveDiff("diff", 'd', 2)).hasMessageContaining("delete that file");
+  }
+
+  @Test
+  void deletedFileCanBeWrittenAgain() throws IOException {
+    saveFull("full", 'c');
+    Files.delete(vm.resolve("diff"));
+    assertThat(saveDiff("diff", 'd', 1)).isEqualTo(pages("cdcccccc"));
+  }
+
+  @Test
+  void truncatedFileCanBeWrittenAgain() throws IOException {
+    saveFull("full", 'c');
+    write("diff", "");
+    assertThat(saveDiff("diff", 'd', 2)).isEqualTo(pages("ccdccccc"));
+  }
+
+  @Test
+  void oneFileCanTakeAllSnapshots() throws IOException {
+    assertThat(saveDiff("diff", 'c', 2)).isEqualTo(pages("abcaaaaa"));
+    saveFull("diff", 'd');
+    assertThat(saveDiff("diff", 'e', 3)).isEqualTo(pages("dddedddd"));
+  }
+
+  @CanIgnoreReturnValue
+  private Publication saveFull(String source, char fill) throws IOException {
+    pauseInto(source, fill, IntStream.range(0, PAGES).toArray());
+    return save(paused(source, false));
+  }
+
+  private String saveDiff(String source, char fill, int page) throws IOException {
+    pauseInto(source, fill, page);
+    return stored(save(paused(source, true)), "memory");
+  }
+}
