@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Platform;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.LibC;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -114,6 +115,10 @@ final class HeldPath implements AutoCloseable {
   /** Returns a path that is valid while this is held. */
   Path path() {
     return path;
+  }
+
+  void flush() throws IOException {
+    DurableFiles.syncDirectory(path); // unlike syncFile, this follows the descriptor's link
   }
 
   /** Returns the original path, for messages. */

@@ -162,6 +162,11 @@ public final class VmFile {
             == 0;
   }
 
+  /** Makes its present content survive a power cut. */
+  public void flush() throws IOException {
+    held.flush();
+  }
+
   /** Creates a reflink. Returns false if the file system cannot. */
   public boolean cloneTo(Path target) throws IOException {
     return Reflink.ofPlatform().tryClone(held.path(), target);

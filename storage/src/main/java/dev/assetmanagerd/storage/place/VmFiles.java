@@ -100,6 +100,11 @@ public final class VmFiles implements AutoCloseable {
         : Files.getAttribute(file.path(), "unix:ino").toString();
   }
 
+  /** Makes the names in the directory survive a power cut. */
+  public void flush() throws IOException {
+    directory.flush();
+  }
+
   /** Removes a name, and follows no link. */
   public void delete(String name) throws IOException {
     TargetNames.checkName(name);

@@ -93,6 +93,7 @@ final class VmPlacement {
                 () ->
                     ApiErrors.failedPrecondition(
                         "target_path: somebody has removed its files meanwhile"));
+    host.directories().flush(record);
     KnownSet set = record.getPrepared();
     response
         .setSaveId(id)

@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
 import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
@@ -101,6 +102,9 @@ public final class Capture implements AutoCloseable {
 
   /** Copies the new files, and reserves the space that their upload needs. */
   public CapturedSave copy() throws IOException {
+    if (plan.request().isByOwner()) {
+      flushDisks();
+    }
     Map<String, Copied> copies = new LinkedHashMap<>();
     for (var source : sources.entrySet()) {
       Answers.checkAwaited();
@@ -123,6 +127,19 @@ public final class Capture implements AutoCloseable {
         Map.copyOf(diffs),
         linkedNanos(),
         Map.copyOf(Maps.transformValues(copies, Copied::dataBytes)));
+  }
+
+  /**
+   * Otherwise a power cut could leave the directory with older disks than this save has, and the
+   * next save would store those. A VMM flushes its disks for a snapshot, so this rarely writes
+   * anything.
+   */
+  private void flushDisks() throws IOException {
+    for (var source : sources.entrySet()) {
+      if (!plan.request().roles().getOrDefault(source.getKey(), FileRole.DISK).isOfMonitor()) {
+        source.getValue().flush();
+      }
+    }
   }
 
   private Map<String, Long> linkedNanos() throws IOException {

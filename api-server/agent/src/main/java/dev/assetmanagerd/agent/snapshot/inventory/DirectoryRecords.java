@@ -54,6 +54,8 @@ public final class DirectoryRecords {
 
   private static final String LOST = "this agent has lost its record of the directory";
 
+  private static final String REBOOTED = "the host has rebooted";
+
   private final Path root;
   private final Placement placement;
   private final String bootId;
@@ -90,10 +92,42 @@ public final class DirectoryRecords {
       }
       DurableFiles.discard(file);
     }
+    List.copyOf(records.values()).forEach(this::recordReboot);
   }
 
-  public String bootId() {
-    return bootId;
+  /**
+   * Looks at a directory as early as possible after a reboot, so that later snapshots count as new.
+   */
+  private void recordReboot(DirectoryRecord record) {
+    if (record.getBootId().equals(bootId)) {
+      return;
+    }
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      if (directory.identity().startsWith(record.getIdentity())) {
+        put(inThisBoot(directory, record));
+      }
+    } catch (IOException e) {
+      log.debug("{} is checked at its next use: {}", record.getPath(), e.toString());
+    }
+  }
+
+  /**
+   * After a reboot, any file may lack writes that were not flushed, even if its time says
+   * otherwise.
+   */
+  private DirectoryRecord inThisBoot(VmFiles directory, DirectoryRecord record) throws IOException {
+    if (record.getBootId().equals(bootId)) {
+      return record;
+    }
+    DirectoryRecord.Builder next = record.toBuilder().setBootId(bootId);
+    if (!record.getBootId().isEmpty()) {
+      next.clearBeforeReboot().setDiffDoubt(REBOOTED);
+      Inventory.read(directory, record, List.of())
+          .files()
+          .values()
+          .forEach(file -> next.addBeforeReboot(file.stamp()));
+    }
+    return next.build();
   }
 
   public Optional<DirectoryRecord> find(VmFiles directory) throws IOException {
@@ -126,7 +160,11 @@ public final class DirectoryRecords {
       Optional<DirectoryRecord> before = find(directory);
       Inventory inventory =
           Inventory.read(
-              directory, before.isPresent() ? before.get() : begin(directory, path).build(), named);
+              directory,
+              before.isPresent()
+                  ? inThisBoot(directory, before.get())
+                  : begin(directory, path).build(),
+              named);
       SaveInput input = SaveInput.read(directory, adapter.apply(inventory), inventory);
       DirectoryRecord record = SaveAttempts.recorded(directory, input);
       if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
@@ -143,6 +181,7 @@ public final class DirectoryRecords {
     return DirectoryRecord.newBuilder()
         .setPath(path)
         .setIdentity(directory.identity())
+        .setBootId(bootId)
         .setInstance(UUID.randomUUID().toString());
   }
 
@@ -160,8 +199,9 @@ public final class DirectoryRecords {
               .setLast(set)
               .setHolder(request.getPreparedFor())
               .setMonitor(request.getMonitor());
+      Optional<DirectoryRecord> before = find(directory);
       // A reused directory may still have files that the VMM wrote in an earlier run.
-      find(directory).ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
+      before.ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
       placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
       for (PlacementItem item : placed.items()) {
         var file =
@@ -176,16 +216,17 @@ public final class DirectoryRecords {
       }
       DirectoryRecord fresh =
           record.putAllStaleFiles(StaleFiles.atPrepare(directory, record.build())).build();
-      DirectoryRecord next =
-          directory.isNew(Placement.MANIFEST)
-              ? fresh
-              : find(directory)
-                  .map(before -> repeated(before, fresh, directory::isNew))
-                  .orElseGet(() -> fresh.toBuilder().setDiffDoubt(LOST).build());
+      DirectoryRecord next;
+      if (directory.isNew(Placement.MANIFEST)) {
+        next = fresh;
+      } else if (before.isPresent()) {
+        next = repeated(inThisBoot(directory, before.get()), fresh, directory::isNew);
+      } else {
+        next = fresh.toBuilder().setDiffDoubt(LOST).build();
+      }
       // After a crash, a repeated prepare knows the files only if their record came first.
       boolean early =
-          directory.isNew(Placement.MANIFEST)
-              && (set.getInfo().hasVm() || find(directory).isEmpty());
+          directory.isNew(Placement.MANIFEST) && (set.getInfo().hasVm() || before.isEmpty());
       if (early) {
         put(next);
       }
@@ -223,6 +264,8 @@ public final class DirectoryRecords {
           quoting(
               "%s was prepared here again after the snapshot %s",
               fresh.getPrepared().getId(), before.getLast().getId()));
+    } else if (before.getDiffDoubt().equals(REBOOTED)) {
+      record.clearDiffDoubt(); // the VM starts from the prepared set again
     }
     if (!fresh.getMonitor().isEmpty()) {
       record.setMonitor(fresh.getMonitor());
@@ -302,10 +345,12 @@ public final class DirectoryRecords {
         || (known.getInstance().equals(record.getInstance())
             && known.getSequence() < record.getSequence())) {
       // The lost record may have known of a refused diff.
-      put(
-          known == null || known.getDiffDoubt().equals(LOST)
+      DirectoryRecord recovered =
+          (known == null || known.getDiffDoubt().equals(LOST))
               ? record.toBuilder().setDiffDoubt(LOST).build()
-              : record);
+              : record;
+      put(recovered);
+      recordReboot(recovered);
     }
   }
 

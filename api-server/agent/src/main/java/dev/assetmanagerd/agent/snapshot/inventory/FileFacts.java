@@ -39,6 +39,8 @@ public record FileFacts(
     EXT4,
     /** It begins like a disk of any known format. */
     DISK_IMAGE,
+    /** It is empty, or begins with zeros. */
+    BLANK,
     /** It begins like a migration stream of QEMU. */
     QEMU_STATE
   }
@@ -52,6 +54,9 @@ public record FileFacts(
     traits.put(Trait.PREPARED_DISK, file.isOwnDisk());
     traits.put(Trait.LINKED_BY_OWNER, file.hasOtherLinks() && directory.isLinkedByOwner(file));
     traits.put(Trait.DISK_IMAGE, ext4.isPresent() || FileKind.isDiskImage(head));
+    traits.put(
+        Trait.BLANK,
+        file.sizeBytes() == 0 || (head.length > 0 && Arrays.equals(head, new byte[head.length])));
     traits.put(Trait.EXT4, ext4.isPresent());
     traits.put(
         Trait.QEMU_STATE,

@@ -4,6 +4,8 @@ import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.place.Placement;
@@ -11,11 +13,14 @@ import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Says what the directory of a claimed VM holds, and which directory may get one. Thread-safe;
@@ -35,6 +40,30 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
   /** The present record of an owner; empty if its directory has ceased to hold that VM. */
   public Optional<DirectoryRecord> current(DirectoryRecord owner) throws IOException {
     return find(owner.getPath()).filter(now -> now.getInstance().equals(owner.getInstance()));
+  }
+
+  /**
+   * Flushes what a prepare has written, and its record. An owner's directory can be saved after a
+   * power cut, unlike that of other VMs.
+   */
+  public void flush(DirectoryRecord record) throws IOException {
+    KnownSet set = record.getPrepared();
+    Set<String> names = new TreeSet<>(record.getPlacedMap().keySet());
+    names.add(SettingsFile.NAME);
+    // Memory is large, and is not trusted after a reboot anyway.
+    FileRole.monitorFiles(set.getVariant(), set.getInfo().getNote()).forEach(names::remove);
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      for (String name : names) {
+        Optional<VmFile> own = directory.find(name).filter(file -> !file.hasOtherLinks());
+        if (own.isPresent()) {
+          own.get().flush();
+        }
+      }
+      directory.flush();
+    } catch (AccessDeniedException e) {
+      // An agent that may not read the files can run the VM, but never saves it.
+    }
+    records.flush(record);
   }
 
   /** Takes back the record that a claim has kept through a power cut. */

@@ -3,7 +3,10 @@ package dev.assetmanagerd.agent.snapshot.validate;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts;
+import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -11,6 +14,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 
@@ -21,6 +25,7 @@ final class OwnerRules {
   static void check(SaveInput input, Findings findings) {
     input.with(FileRole.DISK).forEach(disk -> checkDeclaredDisk(disk, input.inventory()));
     warnOfLeftOutDisks(input, findings);
+    input.inventory().files().values().forEach(file -> checkNotLost(file, input));
     input.files().forEach(file -> check(file, input.record()));
     if (input.vmmFiles().isEmpty()) {
       for (String name : input.inventory().unsavedStates()) {
@@ -83,6 +88,22 @@ final class OwnerRules {
           "the directory has "
               + VmFiles.MAX_LISTED
               + " entries or more, so a new disk is saved only if you declare it (--disk)");
+    }
+  }
+
+  /** Older agents have not flushed the settings and the formatted disks that they generated. */
+  private static void checkNotLost(FileFacts file, SaveInput input) {
+    Placed placed = input.record().getPlacedOrDefault(file.name(), Placed.getDefaultInstance());
+    boolean unusedNewDisk =
+        placed.getWritable()
+            && file.isUnchangedSince(placed)
+            && KnownSets.file(input.record().getPrepared(), file.name()).isEmpty();
+    if (file.is(Trait.BLANK)
+        && (unusedNewDisk || file.name().equals(SettingsFile.NAME))
+        && !input.request().omit().contains(file.name())) {
+      throw rejected(
+          "files: %s has lost its content, as after a power cut. Repeat the prepare to write it again, or name it in omit to give it up",
+          file.name());
     }
   }
 }

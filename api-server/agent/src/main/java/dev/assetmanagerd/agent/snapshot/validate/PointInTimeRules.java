@@ -39,7 +39,36 @@ record PointInTimeRules(VmHistory history, Findings findings) {
           "%s was saved before the VM last wrote to its disk; take a full snapshot");
     }
     if (!history.request().assumesConsistency()) {
+      checkSameBoot();
       checkDisksAreOlder();
+    }
+  }
+
+  /**
+   * A power cut can lose the last writes to a disk and keep the later snapshot, or the other way
+   * round.
+   */
+  private void checkSameBoot() {
+    List<SaveFile> files = history.input().vmmFiles();
+    List<SaveFile> old =
+        files.stream()
+            .filter(
+                file ->
+                    history.record().getBeforeRebootList().stream()
+                        .anyMatch(file.source()::isUnchangedSince))
+            .toList();
+    for (SaveFile file : old) {
+      // QEMU may have resumed from the prepared memory again, and have written a new state.
+      if (old.size() == files.size() || !history.isAsPrepared(file.name(), file.source())) {
+        findings.doubt(
+            file.name(),
+            quoting(
+                    "%s was written before the host rebooted, so it may not match the disks. Save only the disks, with the state file in omit (--omit)",
+                    file.source().name())
+                + (history.request().isByOwner()
+                    ? ". If the host was shut down cleanly, set assume_consistent (--assume-consistent)"
+                    : ""));
+      }
     }
   }
 

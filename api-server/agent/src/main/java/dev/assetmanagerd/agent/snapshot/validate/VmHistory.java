@@ -68,6 +68,8 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
             .setIdentity(found.getIdentity())
             .setInstance(found.getInstance())
             .setSequence(found.getSequence())
+            .setBootId(found.getBootId())
+            .addAllBeforeReboot(found.getBeforeRebootList())
             .putAllOffered(found.getOfferedMap());
     if (!found.hasLast() || input.request().parent().equals(found.getLast().getId())) {
       fresh.putAllSkippedDiffs(found.getSkippedDiffsMap()).setMonitor(found.getMonitor());
