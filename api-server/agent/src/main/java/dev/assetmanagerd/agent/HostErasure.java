@@ -40,6 +40,7 @@ record HostErasure(
 
   /** If this throws, it must be repeated. */
   void erase(List<Erasure> erasures) throws IOException {
+    snapshots.publisher().discardUnfinished();
     for (Erasure erasure : erasures) {
       for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
         if (isErased(entry, erasure) && snapshots.uploads().discard(entry)) {

@@ -39,13 +39,6 @@ final class VmParts {
     SnapshotJournal journal =
         new SnapshotJournal(
             settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
-    with.repeat(
-        "agent-directories",
-        SWEEP_INTERVAL,
-        () -> {
-          directories.sweep();
-          journal.trim();
-        });
 
     images =
         with.closed(
@@ -92,6 +85,14 @@ final class VmParts {
             uploads,
             with.signatures(),
             with.clock());
+    with.repeat(
+        "agent-directories",
+        SWEEP_INTERVAL,
+        () -> {
+          directories.sweep();
+          journal.trim();
+          publisher.discardExpired();
+        });
     snapshots = new Snapshots(assets.cluster, publisher, journal, uploads);
 
     ScheduledExecutorService reporters =

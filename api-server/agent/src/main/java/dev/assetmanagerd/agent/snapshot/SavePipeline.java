@@ -16,6 +16,7 @@ import dev.assetmanagerd.agent.snapshot.validate.VmHistory;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Variant;
@@ -50,34 +51,56 @@ final class SavePipeline {
 
   private final SnapshotJournal journal;
   private final Admission admission;
+  private final UnfinishedSaves unfinished;
   private final Function<SaveRequest, KnownSet> namedParents;
 
   /**
    * @param namedParents looks up the parent that a request names
    */
   SavePipeline(
-      SnapshotJournal journal, Admission admission, Function<SaveRequest, KnownSet> namedParents) {
+      SnapshotJournal journal,
+      Admission admission,
+      UnfinishedSaves unfinished,
+      Function<SaveRequest, KnownSet> namedParents) {
     this.journal = journal;
     this.admission = admission;
+    this.unfinished = unfinished;
     this.namedParents = namedParents;
   }
 
   /** When this returns, the save survives a power cut. */
   Publication run(VmFiles directory, SaveInput input, Receipt receipt) throws IOException {
-    SavePlan plan = validate(directory, input);
-    Publication planned = NewEntries.planned(receipt, plan);
-    PendingFiles files = journal.begin(receipt.token(), planned.getSet().getId());
+    Optional<UnfinishedSaves.Unfinished> earlier = unfinished.take(input);
+    String token = earlier.map(UnfinishedSaves.Unfinished::token).orElse(receipt.token());
+    CapturedSave save = earlier.map(UnfinishedSaves.Unfinished::save).orElse(null);
+    SavePlan plan = save == null ? validate(directory, input) : save.plan();
+    Publication planned = NewEntries.planned(receipt.withToken(token), plan);
+    PendingFiles files =
+        save == null ? journal.begin(token, planned.getSet().getId()) : save.files();
+    boolean keepForRetry = false;
     try (Capture capture = new Capture(journal, directory, plan, files)) {
-      Verdict verdict = admission.checkEstimate(planned, capture.linkParents());
-      return journal.accept(entry(planned, capture.copy(), verdict), files);
+      // A retry asks again, because the VM may have changed its owner meanwhile.
+      Verdict verdict =
+          admission.checkEstimate(planned, save == null ? capture.linkParents() : save.dataBytes());
+      if (save == null) {
+        save = capture.copy();
+      }
+      return journal.accept(entry(planned, save, verdict), files);
+    } catch (StatusRuntimeException e) {
+      if (save != null && !Answers.isAwaited() && journal.find(token).isEmpty()) {
+        keepForRetry = true;
+        unfinished.keep(new UnfinishedSaves.Unfinished(token, input, save));
+      }
+      throw e;
     } catch (IOException e) {
       if (e instanceof CacheFullException
           || DiskFailure.of(e, files.directory(), 0) == DiskFailure.NO_SPACE) {
+        unfinished.discardAll(); // so that the retry has their space
         throw noSpace(e);
       }
       throw e;
     } finally {
-      if (journal.find(receipt.token()).isEmpty()) {
+      if (!keepForRetry && journal.find(token).isEmpty()) {
         files.release();
       }
     }

@@ -21,6 +21,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
@@ -68,6 +69,7 @@ public final class SnapshotPublisher {
   private final Clock clock;
   private final Ulids ids = new Ulids(new SecureRandom());
   private final SavePipeline pipeline;
+  private final UnfinishedSaves unfinished;
   private final Striped<Lock> directoryLocks = Striped.lazyWeakLock(4096);
 
   public SnapshotPublisher(
@@ -85,7 +87,9 @@ public final class SnapshotPublisher {
     this.directories = directories;
     this.uploads = uploads;
     this.signatures = signatures;
-    this.pipeline = new SavePipeline(journal, new ClusterCheck(assets, journal), this::namedParent);
+    this.unfinished = new UnfinishedSaves(clock);
+    this.pipeline =
+        new SavePipeline(journal, new ClusterCheck(assets, journal), unfinished, this::namedParent);
   }
 
   public PublishSnapshotResponse publish(PublishSnapshotRequest call, Metadata received) {
@@ -116,6 +120,16 @@ public final class SnapshotPublisher {
         });
   }
 
+  /** Deletes the copies of timed-out saves that nobody has retried in time. */
+  public void discardExpired() {
+    unfinished.discardExpired();
+  }
+
+  /** Deletes the copies of all timed-out saves. Their retries start over. */
+  public void discardUnfinished() {
+    unfinished.discardAll();
+  }
+
   private Publication run(
       Message call,
       String path,
@@ -126,8 +140,12 @@ public final class SnapshotPublisher {
     Lock lock = directoryLocks.get(path);
     lock.lock();
     try (VmFiles directory = preparation.open(CallScope.current(), path)) {
-      return accept(
-          directory, directories.recordAttempt(directory, path, named, adapter), received);
+      boolean abandoned = !Answers.isAwaited();
+      SaveInput input = directories.recordAttempt(directory, path, named, adapter);
+      if (abandoned) {
+        Answers.checkAwaited(); // a call that times out from here on still makes its copy
+      }
+      return accept(directory, input, received);
     } catch (IOException e) {
       // The directory may have been deleted since the first call succeeded.
       return repeated(call).orElseThrow(() -> explained(e));

@@ -74,6 +74,8 @@ abstract class SaveFixture {
   String bootId = "first boot";
   Instant now = Instant.ofEpochSecond(1_000_000);
 
+  final UnfinishedSaves unfinished = new UnfinishedSaves(() -> now);
+
   /** Runs when the cluster is asked, which is just before the files are copied. */
   Runnable atAdmission = () -> {};
 
@@ -109,6 +111,7 @@ abstract class SaveFixture {
         new SavePipeline(
             journal,
             admission,
+            unfinished,
             request -> journal.pending(request.parent()).orElseThrow().getContent());
   }
 

@@ -100,20 +100,21 @@ public final class Capture implements AutoCloseable {
         : Math.min(source.sizeBytes(), source.dataBytes() + base.layers().dataBytes());
   }
 
-  /** Copies the new files, and reserves the space that their upload needs. */
+  /**
+   * Copies the new files, and reserves the space that their upload needs. It continues if the
+   * caller times out.
+   */
   public CapturedSave copy() throws IOException {
     if (plan.request().isByOwner()) {
       flushDisks();
     }
     Map<String, Copied> copies = new LinkedHashMap<>();
     for (var source : sources.entrySet()) {
-      Answers.checkAwaited();
+      requireUnchanged();
       copies.put(source.getKey(), copyFile(source.getKey(), source.getValue()));
       files.recount();
     }
-    for (VmFile source : sources.values()) {
-      source.requireUnchanged();
-    }
+    requireUnchanged();
     Map<String, Diff> diffs = new HashMap<>();
     for (var copy : copies.entrySet()) {
       if (!tryReserve(copy.getKey(), copy.getValue())) {
@@ -139,6 +140,12 @@ public final class Capture implements AutoCloseable {
       if (!plan.request().roles().getOrDefault(source.getKey(), FileRole.DISK).isOfMonitor()) {
         source.getValue().flush();
       }
+    }
+  }
+
+  private void requireUnchanged() throws IOException {
+    for (VmFile source : sources.values()) {
+      source.requireUnchanged();
     }
   }
 

@@ -18,4 +18,8 @@ public record Receipt(
     Instant time,
     String callerKey,
     Map<String, String> headers,
-    boolean keepProofs) {}
+    boolean keepProofs) {
+  public Receipt withToken(String other) {
+    return new Receipt(other, leaseId, time, callerKey, headers, keepProofs);
+  }
+}
