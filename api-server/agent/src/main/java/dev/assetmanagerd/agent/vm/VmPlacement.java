@@ -8,6 +8,7 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Disk;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -27,7 +28,15 @@ import java.util.stream.Stream;
 final class VmPlacement {
   /** What all calls of an agent share. */
   record Shared(
-      Preparation preparation, HostAssets assets, VmDirectories directories, Claims claims) {}
+      Preparation preparation,
+      HostAssets assets,
+      VmDirectories directories,
+      Claims claims,
+      UnansweredPrepares unanswered) {
+    Shared(Preparation preparation, HostAssets assets, VmDirectories directories, Claims claims) {
+      this(preparation, assets, directories, claims, new UnansweredPrepares(directories));
+    }
+  }
 
   private final Shared host;
   private final PrepareVmRequest request;
@@ -63,9 +72,7 @@ final class VmPlacement {
       throw Ownership.neverSaved(claim.getName());
     }
     newClaim = claim.getState() == Claim.State.STATE_ASKED;
-    checkDirectory(claim);
-    boolean repeated =
-        Ownership.isHeld(claim) && host.directories().current(claim.getDirectory()).isPresent();
+    boolean repeated = checkDirectory(claim);
     // The id of an owner's save is its token. A pending loser may have the id of any other head.
     AssetSource source =
         host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
@@ -83,9 +90,8 @@ final class VmPlacement {
     new SettingsMerge(host.preparation(), source, request, prepare.getMonitor())
         .settings(id, repeated)
         .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
-    PrepareAssetsResponse placed =
-        host.preparation()
-            .prepare(scope, prepare.build(), vm -> new AssetSource.Newest(id, source));
+    var key = new UnansweredPrepares.Key(scope.callerName(), scope.prepare(), prepare.build(), id);
+    PrepareAssetsResponse placed = placeFiles(key, source, repeated);
     DirectoryRecord record =
         host.directories()
             .find(request.getTargetPath())
@@ -94,6 +100,10 @@ final class VmPlacement {
                     ApiErrors.failedPrecondition(
                         "target_path: somebody has removed its files meanwhile"));
     host.directories().flush(record);
+    if (!Answers.isAwaited()) {
+      host.unanswered().remember(key, placed);
+      Answers.checkAwaited(); // a free VM stays free
+    }
     KnownSet set = record.getPrepared();
     response
         .setSaveId(id)
@@ -106,10 +116,30 @@ final class VmPlacement {
     return record;
   }
 
+  private PrepareAssetsResponse placeFiles(
+      UnansweredPrepares.Key key, AssetSource source, boolean repeated) throws IOException {
+    Optional<PrepareAssetsResponse> earlier = host.unanswered().take(key);
+    // The save may have been revoked since.
+    if (earlier.isPresent()
+        && source.resolve(scope, List.of(key.saveId())).get(0).refusal().isEmpty()) {
+      return earlier.get();
+    }
+    if (!repeated) {
+      host.directories().clear(request.getTargetPath(), request.getName());
+    }
+    return host.preparation()
+        .prepare(
+            scope,
+            key.request(),
+            vm -> new AssetSource.Newest(key.saveId(), source),
+            /* finishes= */ !repeated);
+  }
+
   /**
-   * An owner may repeat its prepare. It moves only after a release, or when its directory is gone.
+   * Returns whether the owner repeats its prepare. A VM moves only after a release, or when its
+   * directory is gone.
    */
-  private void checkDirectory(Claim claim) throws IOException {
+  private boolean checkDirectory(Claim claim) throws IOException {
     Optional<DirectoryRecord> target = host.directories().find(request.getTargetPath());
     Optional<DirectoryRecord> owner =
         Ownership.isHeld(claim)
@@ -118,7 +148,7 @@ final class VmPlacement {
     if (owner.isEmpty()) {
       target.ifPresent(
           record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
-      host.directories().clear(request.getTargetPath(), claim.getName());
+
       if (Ownership.isHeld(claim)) {
         response.addWarnings(
             "the owner \""
@@ -128,9 +158,13 @@ final class VmPlacement {
     } else if (!owner.equals(target)
         || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {
       throw ApiErrors.failedPrecondition(
-          "name: the VM %s is not free: its owner is the directory %s on this host. Run \"vm save --release\" first, or \"vm release\" to give up what it has written since its last save"
-              .formatted(ApiErrors.quoted(claim.getName()), '"' + owner.get().getPath() + '"'));
+          "name: the VM %s is not free: its owner is the directory %s on this host. Run \"vm save %3$s --release\" first, or \"vm release %3$s\" to discard what it has written since its last save"
+              .formatted(
+                  ApiErrors.quoted(claim.getName()),
+                  '"' + owner.get().getPath() + '"',
+                  claim.getName()));
     }
+    return owner.isPresent();
   }
 
   static void requireNoOtherVm(Claims claims, String field, DirectoryRecord record, String name) {

@@ -44,6 +44,7 @@ final class AssetPlacer {
   private static final Logger log = LoggerFactory.getLogger(AssetPlacer.class);
 
   /**
+   * @param finishes whether the work on this host continues if the caller gives up
    * @param confirm runs before the files get their names, and throws to prevent that
    */
   record Call(
@@ -52,9 +53,10 @@ final class AssetPlacer {
       PrepareAssetsRequest request,
       VmDirectory directory,
       Deadline fetchDeadline,
+      boolean finishes,
       Runnable confirm) {
     Call confirmedBy(Runnable step) {
-      return new Call(scope, source, request, directory, fetchDeadline, step);
+      return new Call(scope, source, request, directory, fetchDeadline, finishes, step);
     }
   }
 
@@ -114,6 +116,17 @@ final class AssetPlacer {
    */
   PrepareAssetsResponse place(Call call, Layout layout, boolean leased, BooleanSupplier awaited)
       throws IOException {
+    Context context = call.finishes() ? Context.current().fork() : Context.current();
+    Context callers = context.attach();
+    try {
+      return fetchAndPlace(call, layout, leased, awaited);
+    } finally {
+      context.detach(callers);
+    }
+  }
+
+  private PrepareAssetsResponse fetchAndPlace(
+      Call call, Layout layout, boolean leased, BooleanSupplier awaited) throws IOException {
     for (Found found : layout.found) {
       signatures.requireNoRefusal("asset_ids", found.asset(), found.refusal());
       signatures.requireNoRefusal("asset_ids", found.asset(), found.refusalBy(signatures.policy()));
@@ -129,6 +142,7 @@ final class AssetPlacer {
             cluster,
             assets,
             call.fetchDeadline(),
+            call.finishes() ? options.fetchTimeout() : Duration.ZERO,
             leased ? fetchers : Runnable::run,
             roomTurn)) {
       for (int i = 0; i < assets.size(); i++) {

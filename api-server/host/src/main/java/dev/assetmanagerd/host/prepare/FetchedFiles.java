@@ -47,6 +47,7 @@ final class FetchedFiles implements AutoCloseable {
    *
    * @param deadline for all files together; a fetch that starts late, because all threads are busy,
    *     has the remaining time
+   * @param localTime how long after the deadline files may still be expanded and checked
    * @param executor may run a task on the submitting thread
    * @param turn calls that lack room release their files and retry one at a time. Otherwise each
    *     could hold the room that another waits for
@@ -56,6 +57,7 @@ final class FetchedFiles implements AutoCloseable {
       AssetSource cluster,
       List<Asset> assets,
       Deadline deadline,
+      Duration localTime,
       Executor executor,
       Semaphore turn)
       throws IOException {
@@ -67,7 +69,7 @@ final class FetchedFiles implements AutoCloseable {
                 each(assets, asset -> source.hold(asset, remaining(deadline)), executor),
                 each(assets, cluster::metadata, executor));
         try {
-          fetched.await(remaining(deadline).plus(GRACE));
+          fetched.await(remaining(deadline).plus(GRACE).plus(localTime));
           return fetched;
         } catch (RuntimeException e) {
           fetched.close();

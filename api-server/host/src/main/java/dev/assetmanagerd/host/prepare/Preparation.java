@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.collect.Comparators;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
@@ -132,17 +133,22 @@ public final class Preparation {
    */
   public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
-    return prepare(scope, request, vm -> cluster.newest(scope, vm));
+    return prepare(scope, request, vm -> cluster.newest(scope, vm), /* finishes= */ false);
   }
 
-  /** The same, for a caller that knows what vm:NAME stands for. */
+  /**
+   * The same, for a caller that knows what vm:NAME stands for.
+   *
+   * @param finishes whether files whose bytes have reached this host are placed even if the call
+   *     ends. No VM may be using the directory then
+   */
   public PrepareAssetsResponse prepare(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms)
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, boolean finishes)
       throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
     try {
-      PrepareAssetsResponse response = prepared(scope, request, vms);
+      PrepareAssetsResponse response = prepared(scope, request, vms, finishes);
       done = true;
       return response;
     } finally {
@@ -155,7 +161,7 @@ public final class Preparation {
   }
 
   private PrepareAssetsResponse prepared(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms)
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, boolean finishes)
       throws IOException {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
@@ -164,7 +170,7 @@ public final class Preparation {
     Map<String, Newest> newest = Maps.toMap(names, vms::apply);
     while (true) {
       try {
-        return prepared(scope, request, directory, newest);
+        return prepared(scope, request, directory, newest, finishes);
       } catch (StatusRuntimeException e) {
         // A new pause may have replaced the snapshot meanwhile.
         boolean mayBeGone =
@@ -188,7 +194,8 @@ public final class Preparation {
       CallScope scope,
       PrepareAssetsRequest request,
       VmDirectory directory,
-      Map<String, Newest> newest)
+      Map<String, Newest> newest,
+      boolean finishes)
       throws IOException {
     Map<String, String> ids = Maps.transformValues(newest, Newest::id);
     AssetSource source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
@@ -202,7 +209,8 @@ public final class Preparation {
                         .map(one -> ids.getOrDefault(one, one))
                         .toList())
                 .build();
-    Call call = new Call(scope, source, byId, directory, fetchDeadline(), () -> {});
+    Call call =
+        new Call(scope, source, byId, directory, fetchDeadline(finishes), finishes, () -> {});
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
     PrepareAssetsResponse response =
@@ -325,10 +333,14 @@ public final class Preparation {
   }
 
   /** Must be called on the call's thread. */
-  private Deadline fetchDeadline() {
+  private Deadline fetchDeadline(boolean finishes) {
     Deadline caller = Context.current().getDeadline();
-    return caller == null
-        ? Deadline.after(options.fetchTimeout().toNanos(), TimeUnit.NANOSECONDS)
-        : caller;
+    // Nothing cancels a call that finishes, so it stops waiting for the network once its caller has
+    // been answered.
+    Duration timeout =
+        finishes
+            ? Comparators.min(options.fetchTimeout(), Answers.DEFAULT_TIMEOUT.plusSeconds(1))
+            : options.fetchTimeout();
+    return caller == null ? Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS) : caller;
   }
 }

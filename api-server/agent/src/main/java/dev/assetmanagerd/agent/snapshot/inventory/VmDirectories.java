@@ -4,6 +4,7 @@ import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
@@ -17,7 +18,9 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -89,6 +92,22 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
         }
       }
     }
+  }
+
+  /** The identities and modification times of those of the named files that exist. */
+  public Map<String, Placed> stamps(String path, Set<String> names) throws IOException {
+    Map<String, Placed> stamps = new HashMap<>();
+    try (VmFiles directory = placement.open(Path.of(path))) {
+      for (String name : names) {
+        Optional<VmFile> file = directory.find(name);
+        if (file.isPresent()) {
+          stamps.put(name, FileFacts.stampOf(file.get()));
+        }
+      }
+    } catch (NoSuchFileException e) {
+      // The directory is gone.
+    }
+    return stamps;
   }
 
   /** The files that have changed since they were last placed or saved. */
