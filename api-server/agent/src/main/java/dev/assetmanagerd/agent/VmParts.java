@@ -85,14 +85,7 @@ final class VmParts {
             uploads,
             with.signatures(),
             with.clock());
-    with.repeat(
-        "agent-directories",
-        SWEEP_INTERVAL,
-        () -> {
-          directories.sweep();
-          journal.trim();
-          publisher.discardExpired();
-        });
+
     snapshots = new Snapshots(assets.cluster, publisher, journal, uploads);
 
     ScheduledExecutorService reporters =
@@ -110,6 +103,15 @@ final class VmParts {
                 with.bootId(),
                 reporters,
                 with.threads(Threads.unqueued("agent-vm-awaited-%d", AWAITED_REPORTS))));
+    with.repeat(
+        "agent-directories",
+        SWEEP_INTERVAL,
+        () -> {
+          directories.sweep();
+          directories.forgetAbsent(service.ownerDirectories());
+          journal.trim();
+          publisher.discardExpired();
+        });
   }
 
   private static ThreadPoolExecutor fetchers(HostAgent.Resources with) {

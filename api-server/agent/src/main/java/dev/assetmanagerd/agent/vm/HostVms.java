@@ -52,10 +52,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** Answers the calls of VmService that concern this host. Thread-safe; blocks. */
 public final class HostVms {
@@ -136,6 +138,13 @@ public final class HostVms {
   /** Checks in the background the claims that a node has doubted. */
   public void confirmClaims(List<String> names) {
     names.forEach(schedule::checkSoon);
+  }
+
+  /** The instances of the directories that own a VM. */
+  public Set<String> ownerDirectories() {
+    return host.claims().all().stream()
+        .map(claim -> claim.getDirectory().getInstance())
+        .collect(Collectors.toSet());
   }
 
   public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
@@ -327,6 +336,7 @@ public final class HostVms {
         }
       }
       VmPlacement.requireNoOtherVm(host.claims(), "directory", record, name);
+      host.directories().flush(record);
       return runs.start(
               CallScope.current(),
               name,

@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 
 import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.Collections2;
 import com.google.common.collect.ListMultimap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
@@ -31,8 +32,10 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,13 +47,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Remembers what this agent has prepared and published in each VM's directory, where the VM cannot
- * write. A record ends with its directory. Thread-safe; blocks for I/O.
+ * write. A record outlives its directory for a while, because a mount may come back. Thread-safe;
+ * blocks for I/O.
  */
 public final class DirectoryRecords {
   private static final Logger log = LoggerFactory.getLogger(DirectoryRecords.class);
 
   /** An ACL on ext4 has room for about 500 users, so a burst of VMs cannot wait for the timer. */
   private static final int USERS_BETWEEN_SWEEPS = 100;
+
+  /** For the records of absent directories that own no VM. Nearly all of those were deleted. */
+  private static final int MAX_ABSENT_BYTES = 1 << 20;
 
   private static final String LOST = "this agent has lost its record of the directory";
 
@@ -65,6 +72,15 @@ public final class DirectoryRecords {
 
   /** The secret files that ended VMs may still read: their paths in the cache, by identity. */
   private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
+
+  /**
+   * The identities of the directories that are absent, each with the number of the sweep that
+   * noticed it.
+   */
+  private final Map<String, Long> absent = new ConcurrentHashMap<>();
+
+  @GuardedBy("this")
+  private long sweeps;
 
   private final AtomicInteger newUsers = new AtomicInteger();
 
@@ -173,7 +189,13 @@ public final class DirectoryRecords {
     }
   }
 
+  /** The records of the directories that were there at the last sweep. */
   public Collection<DirectoryRecord> all() {
+    return Collections2.filter(
+        records.values(), record -> !absent.containsKey(record.getIdentity()));
+  }
+
+  public Collection<DirectoryRecord> includingAbsent() {
     return records.values();
   }
 
@@ -364,23 +386,44 @@ public final class DirectoryRecords {
   }
 
   /**
-   * Forgets the directories that are gone, and takes the right to read shared memory from their
-   * users.
+   * Finds the directories that are absent, and revokes their users' right to read shared memory.
    */
   public synchronized void sweep() {
+    sweeps++;
     Map<String, Object> seen = new HashMap<>();
     for (DirectoryRecord record : List.copyOf(records.values())) {
       Object look = look(record);
-      if (look.equals(lastSeen.get(record.getIdentity())) || !isGone(record)) {
+      if (look.equals(lastSeen.get(record.getIdentity()))
+          || (!(look instanceof NoSuchFileException) && !isGone(record))) {
         seen.put(record.getIdentity(), look);
-      } else if (records.remove(record.getIdentity(), record)) {
+        absent.remove(record.getIdentity());
+      } else if (absent.putIfAbsent(record.getIdentity(), sweeps) == null) {
         noteSecrets(record);
-        DurableFiles.discard(root.resolve(record.getIdentity()));
       }
     }
     lastSeen = seen;
     if (!toRevoke.isEmpty()) {
       revoke();
+    }
+  }
+
+  /** Forgets the directories that have been absent longest, but never one that owns a VM. */
+  public synchronized void forgetAbsent(Set<String> ownerInstances) {
+    List<String> latestFirst =
+        absent.entrySet().stream()
+            .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
+            .map(Map.Entry::getKey)
+            .toList();
+    long bytes = 0;
+    for (String identity : latestFirst) {
+      DirectoryRecord record = Objects.requireNonNull(records.get(identity));
+      if (!ownerInstances.contains(record.getInstance())) {
+        bytes += record.getSerializedSize();
+        if (bytes > MAX_ABSENT_BYTES && records.remove(identity, record)) {
+          absent.remove(identity);
+          DurableFiles.discard(root.resolve(identity));
+        }
+      }
     }
   }
 
@@ -396,7 +439,7 @@ public final class DirectoryRecords {
 
   private void revoke() {
     ListMultimap<String, SecretBlobs.Reader> readers = ArrayListMultimap.create();
-    for (DirectoryRecord record : records.values()) {
+    for (DirectoryRecord record : all()) {
       OptionalInt uid = record.hasUid() ? OptionalInt.of(record.getUid()) : OptionalInt.empty();
       record
           .getPlacedMap()

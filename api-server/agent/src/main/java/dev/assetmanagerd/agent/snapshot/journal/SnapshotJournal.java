@@ -361,7 +361,7 @@ public final class SnapshotJournal {
     Set<String> needed = new HashSet<>(files.keySet());
     pending().forEach(entry -> needed.add(entry.getParent().getPublication()));
     directories
-        .all()
+        .includingAbsent()
         .forEach(
             record ->
                 needed.addAll(
