@@ -94,7 +94,7 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
-    if (isAboutRuns(command)) {
+    if (isAboutRuns(command) || set.getSnapshot().getNote().getUses().getImageRequiresCount() > 0) {
       kind = Math.max(kind, Feature.VM_RUNS.level());
     }
     return command.hasRaiseFormatLevel()

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.set.v1.Vm;
 
 /**
@@ -30,7 +31,7 @@ public final class SnapshotRequests {
         .getManifest()
         .getProofsList()
         .forEach(proof -> Manifests.check(Manifests.read(proof.getManifest())));
-    if (request.getNote().getSerializedSize() > MAX_NOTE_BYTES) {
+    if (noteOf(request).getSerializedSize() > MAX_NOTE_BYTES) {
       throw ApiErrors.invalid("note", "may have at most " + MAX_NOTE_BYTES + " bytes");
     }
     Fields.text("checkpoint", request.getNote().getCheckpoint(), Fields.MAX_NAME_CHARS);
@@ -48,6 +49,13 @@ public final class SnapshotRequests {
           "lease.acquired_by", request.getLease().getAcquiredBy(), Fields.MAX_NAME_CHARS);
       Fields.seconds("lease.ttl_seconds", request.getLease().getTtlSeconds());
     }
+  }
+
+  /** Returns a request's note, with the fields that are sent beside it. */
+  public static SnapshotNote noteOf(CreateSetRequest request) {
+    SnapshotNote.Builder note = request.getNote().toBuilder();
+    request.getImageRequiresList().forEach(key -> note.getUsesBuilder().addImageRequires(key));
+    return note.build();
   }
 
   /** Returns an ancestor without its checksum. */

@@ -47,9 +47,11 @@ final class SnapshotFields {
           .setSeenRevision(request.getSeenRevision())
           .setClaim(request.getClaim())
           .setSaveNumber(request.getSaveNumber());
-      snapshot
-          .setNote(request.getNote())
-          .setPublication(SnapshotRequests.markOf(request.getPublication()));
+      var note = SnapshotRequests.noteOf(request).toBuilder();
+      if (note.hasUses() && !view.has(Feature.VM_RUNS)) {
+        note.getUsesBuilder().clearImageRequires();
+      }
+      snapshot.setNote(note).setPublication(SnapshotRequests.markOf(request.getPublication()));
     } else if (request.getNote().getDoubtsCount() > 0) {
       // The registry cannot tell which snapshot is the last one without doubts.
       command.setKeep(view.snapshots().kept(vm).size() + 1);

@@ -118,7 +118,9 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
           variant.getFilesList().stream().filter(file -> !memory.contains(file.getName())).toList();
       variant.clearFiles().addAllFiles(files);
       if (!memory.isEmpty()) {
-        HostFacts.OF_MEMORY.forEach(variant::removeRequires);
+        HostFacts.OF_MEMORY.stream()
+            .filter(key -> !head.note().getUses().getImageRequiresList().contains(key))
+            .forEach(variant::removeRequires);
       }
     }
     FileUses uses = head.note().getUses().toBuilder().clearMonitor().build();

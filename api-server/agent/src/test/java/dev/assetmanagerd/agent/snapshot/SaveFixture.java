@@ -117,11 +117,16 @@ abstract class SaveFixture {
 
   /** Records the directory as a prepare of a set with a kernel and a disk does. */
   void prepare(String vmm) throws IOException {
+    prepare(vmm, Map.of());
+  }
+
+  void prepare(String vmm, Map<String, String> requires) throws IOException {
     KnownSet.Builder set =
         KnownSet.newBuilder().setId("image").addHistory("image").addMarks("0".repeat(64));
     String checksum = Manifests.checksum(ByteString.copyFromUtf8("kernel"));
     set.addMembersBuilder().setId("kernel").setChecksum(checksum).setSizeBytes(6);
     set.getVariantBuilder()
+        .putAllRequires(requires)
         .addFiles(
             SetFile.newBuilder()
                 .setName("vmlinux")

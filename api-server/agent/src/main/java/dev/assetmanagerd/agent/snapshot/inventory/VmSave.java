@@ -6,13 +6,16 @@ import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.FileUses;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.ArrayList;
@@ -60,15 +63,16 @@ public final class VmSave {
     }
     FileUses uses = uses(roles);
     VmOptions options = claim.getOptions();
-    Map<String, String> requires = new HashMap<>(options.getRequiresMap());
+    String vmm = record.getMonitor().isEmpty() ? options.getMonitor() : record.getMonitor();
     List<String> omit = new ArrayList<>(call.getOmitList());
     if (uses.getMonitorCount() == 0) {
-      HostFacts.OF_MEMORY.forEach(key -> requires.put(key, ""));
+
       omit.addAll(inventory.vmmFiles());
     }
     CreateSetRequest.Builder set =
         CreateSetRequest.newBuilder()
             .putAllLabels(options.getLabelsMap())
+            .addAllImageRequires(imageRequires())
             .setClaim(claim.getId())
             .setSaveNumber(claim.getSaveNumber() + 1);
     set.getVmBuilder().setName(call.getName());
@@ -80,8 +84,8 @@ public final class VmSave {
         Map.copyOf(roles),
         List.copyOf(omit),
         /* parent= */ "",
-        record.getMonitor().isEmpty() ? options.getMonitor() : record.getMonitor(),
-        Map.copyOf(requires),
+        vmm,
+        requires(options, vmm, uses.getMonitorCount() > 0),
         /* packed= */ true,
         set.build());
   }
@@ -120,6 +124,38 @@ public final class VmSave {
             ? (names(FileRole.MEMORY) || NewDisks.isDisk(source))
             : source.is(Trait.DISK_IMAGE);
     return disk ? FileRole.DISK : FileRole.UNKNOWN;
+  }
+
+  /** A save requires what the VM's image does, what its memory does, and what its options say. */
+  private Map<String, String> requires(VmOptions options, String vmm, boolean hasMemory) {
+    Map<String, String> ofParent = record.getLast().getVariant().getRequiresMap();
+    Map<String, String> requires =
+        new HashMap<>(Maps.filterKeys(ofParent, key -> key.startsWith(HostFacts.LABEL)));
+    requires.putAll(options.getRequiresMap());
+    for (String key : HostFacts.OF_MEMORY) {
+      String ofImage = imageRequires().contains(key) ? ofParent.getOrDefault(key, "") : "";
+      if (!hasMemory) {
+        requires.put(key, ofImage);
+      } else if (key.equals(HostFacts.MONITOR) && vmm.isEmpty()) {
+        requires.putIfAbsent(key, ofImage);
+      }
+    }
+    return Map.copyOf(requires);
+  }
+
+  /** Which of the requirements that usually come with memory are the image's own. */
+  private List<String> imageRequires() {
+    KnownSet parent = record.getLast();
+    SnapshotNote note = parent.getInfo().getNote();
+    // PublishSnapshot records no uses, and requires its host's CPU even without memory.
+    boolean published =
+        !note.hasUses() && parent.getVariant().getFilesList().stream().anyMatch(SetFile::getSecret);
+    return (published || note.getUses().getMonitorCount() > 0)
+        ? note.getUses().getImageRequiresList()
+        : HostFacts.OF_MEMORY.stream()
+            .filter(parent.getVariant()::containsRequires)
+            .sorted()
+            .toList();
   }
 
   private boolean names(FileRole role) {

@@ -139,6 +139,6 @@ public final class NewEntries {
                 .putAllLabels(set.getLabelsMap())
                 .setRevision(set.getSeenRevision())
             : parent.getInfo().toBuilder().clearWarnings();
-    return details.setNote(set.getNote()).build();
+    return details.setNote(SnapshotRequests.noteOf(set)).build();
   }
 }
