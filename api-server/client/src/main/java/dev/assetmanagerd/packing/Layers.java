@@ -4,6 +4,7 @@ import com.google.common.collect.ImmutableList;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.Ranges;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.DiffCopy;
@@ -147,7 +148,7 @@ public final class Layers {
   /** Compares this file with another of its size. */
   public Changes changesSince(Layers old) throws IOException {
     Checksums sums = new Checksums(sizeBytes, false);
-    List<Data> ranges = new ArrayList<>();
+    List<Data> ranges = new Ranges();
     SegmentLoop.run(
         Optional.of(old),
         this,

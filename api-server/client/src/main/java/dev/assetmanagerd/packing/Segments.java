@@ -7,9 +7,8 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * Reads one of the {@link Layers} of a file in segments of 1 MiB, in ascending order, without
@@ -49,22 +48,27 @@ interface Segments extends Closeable {
   }
 
   static Segments of(DiffCopy file) throws IOException {
-    Deque<DiffCopy.Part> data = new ArrayDeque<>(file.parts());
+    List<DiffCopy.Part> data = file.parts();
     FileChannel in = FileChannel.open(file.path());
     return new Segments() {
+      private int first;
+
       @Override
       public long next(long from) {
-        while (!data.isEmpty() && data.getFirst().end() <= from * BYTES) {
-          data.removeFirst();
+        while (first < data.size() && data.get(first).end() <= from * BYTES) {
+          first++;
         }
-        return data.isEmpty() ? END : Math.max(from, data.getFirst().start() / BYTES);
+        return first == data.size() ? END : Math.max(from, data.get(first).start() / BYTES);
       }
 
       @Override
       public Piece take(long number) {
         long start = number * BYTES;
         List<DiffCopy.Part> parts =
-            data.stream().takeWhile(part -> part.start() < start + BYTES).toList();
+            IntStream.range(first, data.size())
+                .mapToObj(data::get)
+                .takeWhile(part -> part.start() < start + BYTES)
+                .toList();
         return (segment, records) -> {
           for (DiffCopy.Part part : parts) {
             int from = (int) Math.max(0, part.start() - start);

@@ -275,7 +275,7 @@ public final class SparseFiles {
     }
 
     int fd = -1;
-    List<Data> found = new ArrayList<>();
+    List<Data> found = new Ranges();
     try {
       fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
       long end = 0;

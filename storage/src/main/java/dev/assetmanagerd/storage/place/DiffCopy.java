@@ -11,14 +11,17 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.ArrayDeque;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.PriorityQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntToLongFunction;
 
 /**
  * Some ranges of a file. A reflink has them at their own offsets. A copy has them one after the
@@ -35,15 +38,35 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return new DiffCopy(file, SparseFiles.findData(file), Files.size(file));
   }
 
+  /** Computes each part when it is asked for, because there may be very many. */
   public List<Part> parts() throws IOException {
-    boolean compact = Files.size(path) != sizeBytes;
-    List<Part> parts = new ArrayList<>();
-    long offset = 0;
-    for (Data range : ranges) {
-      parts.add(new Part(range.start(), range.end(), compact ? offset : range.start()));
-      offset += range.bytes();
+    if (Files.size(path) == sizeBytes) {
+      return inPlace(ranges);
     }
-    return parts;
+    long[] offsets = new long[ranges.size()];
+    for (int i = 1; i < offsets.length; i++) {
+      offsets[i] = offsets[i - 1] + ranges.get(i - 1).bytes();
+    }
+    return parts(ranges, index -> offsets[index]);
+  }
+
+  private static List<Part> parts(List<Data> ranges, IntToLongFunction offsets) {
+    return new AbstractList<>() {
+      @Override
+      public int size() {
+        return ranges.size();
+      }
+
+      @Override
+      public Part get(int index) {
+        Data range = ranges.get(index);
+        return new Part(range.start(), range.end(), offsets.applyAsLong(index));
+      }
+    };
+  }
+
+  static List<Part> inPlace(List<Data> ranges) {
+    return parts(ranges, index -> ranges.get(index).start());
   }
 
   /**
@@ -75,16 +98,26 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   /** Says where the copy has some of its bytes. */
   List<Part> partsOutside(List<Data> others) throws IOException {
     List<Part> found = new ArrayList<>();
-    Deque<Part> parts = new ArrayDeque<>(parts());
+    List<Part> parts = parts();
+    int next = 0;
     for (Data range : Diffs.without(ranges, others)) {
-      while (parts.getFirst().end() <= range.start()) {
-        parts.removeFirst();
+      while (parts.get(next).end() <= range.start()) {
+        next++;
       }
-      Part around = parts.getFirst();
+      Part around = parts.get(next);
       found.add(
           new Part(range.start(), range.end(), around.offset() + range.start() - around.start()));
     }
     return found;
+  }
+
+  /** The next part of one source. */
+  private record Cursor(FileChannel source, Part part, Iterator<Part> rest) {
+    static Optional<Cursor> advance(FileChannel source, Iterator<Part> parts) {
+      return parts.hasNext()
+          ? Optional.of(new Cursor(source, parts.next(), parts))
+          : Optional.empty();
+    }
   }
 
   private interface Output {
@@ -95,19 +128,21 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     ByteBuffer buffer = Buffers.take();
     List<FileChannel> open = new ArrayList<>();
     try {
-      List<Map.Entry<FileChannel, Part>> all = new ArrayList<>();
+      PriorityQueue<Cursor> cursors =
+          new PriorityQueue<>(Comparator.comparingLong(cursor -> cursor.part().start()));
       for (var source : sources.entrySet()) {
         FileChannel in = FileChannel.open(source.getKey());
         open.add(in);
-        source.getValue().forEach(part -> all.add(Map.entry(in, part)));
+        Cursor.advance(in, source.getValue().iterator()).ifPresent(cursors::add);
       }
-      all.sort(Comparator.comparingLong(one -> one.getValue().start()));
 
       // Single pages share a buffer, because each write is a system call.
       long at = 0;
-      for (var one : all) {
-        FileChannel in = one.getKey().position(one.getValue().offset());
-        for (long left = one.getValue().end() - one.getValue().start(); left > 0; ) {
+      while (!cursors.isEmpty()) {
+        Cursor one = cursors.remove();
+        Cursor.advance(one.source(), one.rest()).ifPresent(cursors::add);
+        FileChannel in = one.source().position(one.part().offset());
+        for (long left = one.part().end() - one.part().start(); left > 0; ) {
           int length = (int) Math.min(buffer.remaining(), left);
           Diffs.fill(in, buffer.slice(buffer.position(), length));
           left -= length;

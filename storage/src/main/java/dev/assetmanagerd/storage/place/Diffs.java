@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.Ranges;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -11,10 +12,7 @@ import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** Works with files whose holes stand for the bytes of a parent. Lists of ranges are sorted. */
 public final class Diffs {
@@ -27,16 +25,24 @@ public final class Diffs {
 
   /** Adds a range that begins at the end of the last one, or later. */
   public static void append(List<Data> ranges, long start, long end) {
-    boolean joins = !ranges.isEmpty() && ranges.get(ranges.size() - 1).end() == start;
-    ranges.add(new Data(joins ? ranges.remove(ranges.size() - 1).start() : start, end));
+    int last = ranges.size() - 1;
+    if (last >= 0 && ranges.get(last).end() == start) {
+      ranges.set(last, new Data(ranges.get(last).start(), end));
+    } else {
+      ranges.add(new Data(start, end));
+    }
   }
 
   /** Returns the parts that are in either list. */
   public static List<Data> union(List<Data> some, List<Data> others) {
-    List<Data> all = new ArrayList<>();
-    Stream.concat(some.stream(), without(others, some).stream())
-        .sorted(Comparator.comparingLong(Data::start))
-        .forEach(range -> append(all, range.start(), range.end()));
+    List<Data> all = new Ranges();
+    List<Data> added = without(others, some);
+    for (int i = 0, j = 0; i < some.size() || j < added.size(); ) {
+      boolean fromSome =
+          j == added.size() || (i < some.size() && some.get(i).start() < added.get(j).start());
+      Data range = fromSome ? some.get(i++) : added.get(j++);
+      append(all, range.start(), range.end());
+    }
     return all;
   }
 
@@ -44,7 +50,7 @@ public final class Diffs {
   public static List<Data> atMost(int count, List<Data> ranges) {
     List<Data> left = ranges;
     for (long gap = SparseFiles.BLOCK_BYTES; left.size() > count; gap *= 2) {
-      List<Data> joined = new ArrayList<>();
+      List<Data> joined = new Ranges();
       long end = -gap - 1;
       for (Data range : left) {
         append(joined, range.start() - end <= gap ? end : range.start(), range.end());
@@ -65,7 +71,7 @@ public final class Diffs {
 
   /** Returns the parts of some ranges that lie outside of others. */
   public static List<Data> without(List<Data> ranges, List<Data> others) {
-    List<Data> left = new ArrayList<>();
+    List<Data> left = new Ranges();
     int next = 0;
     for (Data range : ranges) {
       for (long at = range.start(); at < range.end(); ) {

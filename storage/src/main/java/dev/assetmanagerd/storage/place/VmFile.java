@@ -239,11 +239,7 @@ public final class VmFile {
   public int copyRangesTo(Path target, List<Data> own, Optional<DiffCopy> earlier)
       throws IOException {
     Map<Path, List<DiffCopy.Part>> sources = new HashMap<>();
-    sources.put(
-        held.path(),
-        own.stream()
-            .map(range -> new DiffCopy.Part(range.start(), range.end(), range.start()))
-            .toList());
+    sources.put(held.path(), DiffCopy.inPlace(own));
     if (earlier.isPresent()) {
       sources.put(earlier.get().path(), earlier.get().partsOutside(own));
     }

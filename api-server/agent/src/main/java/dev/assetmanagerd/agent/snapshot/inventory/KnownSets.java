@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.collect.ContiguousSet;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -71,9 +72,10 @@ public final class KnownSets {
     return diff;
   }
 
+  /** Returns a view, which takes no memory of its own. */
   public static List<Data> ranges(DirectoryRecord.Diff diff) {
-    return Lists.partition(diff.getRangesList(), 2).stream()
-        .map(pair -> new Data(pair.get(0), pair.get(1)))
-        .toList();
+    return Lists.transform(
+        ContiguousSet.closedOpen(0, diff.getRangesCount() / 2).asList(),
+        i -> new Data(diff.getRanges(2 * i), diff.getRanges(2 * i + 1)));
   }
 }
