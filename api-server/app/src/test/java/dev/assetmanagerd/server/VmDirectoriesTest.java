@@ -2,7 +2,13 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.process.FailPoint;
 import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -21,5 +27,38 @@ class VmDirectoriesTest extends VmFixture {
     ok(call(agent, "Await", "linked", ""));
     assertThat(ok(prepareVm(agent, "linked", "two", "")).toString())
         .contains("data.ext4", "is missing");
+  }
+
+  @Test
+  void retryTakesOverTheFilesOfAPrepareThatHasTimedOut() throws Exception {
+    TestAgent agent = agent("late");
+    createVm(agent, "late", "");
+    begin(agent, "late", "one");
+    pause(agent, "one", "1");
+    save(agent, "late", PAUSED + RELEASE);
+    AtomicInteger placements = new AtomicInteger();
+    CountDownLatch timedOut = new CountDownLatch(1);
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PREPARE_AFTER_PLACE) {
+            placements.incrementAndGet();
+            Await.opens(timedOut, Duration.ofMinutes(1));
+          }
+        };
+    agent.start();
+    String target = ", 'targetPath': '" + vm(agent, "two") + "'";
+    soon(
+        () -> {
+          assertThat(
+                  call(agent, "Prepare", "late", target, Map.of("Connect-Timeout-Ms", "2000"))
+                      .statusCode())
+              .isNotEqualTo(200);
+          assertThat(placements).hasValue(1);
+        });
+    timedOut.countDown();
+    soon(() -> assertThat(get(agent, "late").get("state").getAsString()).isEqualTo("free"));
+
+    assertThat(begin(agent, "late", "two")).isEqualTo("resume 1");
+    assertThat(placements).hasValue(1);
   }
 }

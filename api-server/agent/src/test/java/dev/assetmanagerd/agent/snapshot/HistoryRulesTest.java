@@ -1,14 +1,21 @@
 package dev.assetmanagerd.agent.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Iterables;
+import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -158,5 +165,124 @@ class HistoryRulesTest extends SaveFixture {
   /** A call that is rejected for a reason other than its files. */
   private void failToPublish(PublishSnapshotRequest.Builder request) {
     assertThatThrownBy(() -> publish(request.setId("not an id"))).hasMessageContaining("id: ");
+  }
+
+  @Test
+  void shrunkMemoryIsDoubtfulUnlessItIsMarkedAsFull() throws IOException {
+    pauseFull();
+    write("saved", "smaller");
+    assertThat(doubts(request())).containsExactly("memory");
+    pauseFull();
+    write("saved", "small");
+    var full = request();
+    full.getFilesBuilder(0).setFull(true);
+    assertThat(doubts(full)).isEmpty();
+  }
+
+  @Test
+  void diffNeedsAParentOfItsSize() throws IOException {
+    pause(1);
+    write("saved", pages("x"));
+    assertThatThrownBy(() -> publish(diff())).hasMessageContaining("needs a parent");
+  }
+
+  @Test
+  void diffMayNameAnOlderParentOnlyIfItHasAllChangesSince() throws IOException {
+    pause(1);
+    publish(diff());
+    pause(1, 2);
+    assertThat(doubts(diff().setParent("s1"))).isEmpty();
+    pause(3);
+    assertThatThrownBy(() -> publish(diff().setParent("s1")))
+        .hasMessageContaining("lacks the changes between");
+    assertThatThrownBy(() -> publish(diff().setParent("stranger")))
+        .hasMessageContaining("does not come from");
+  }
+
+  @Test
+  void diffIsDoubtfulIfOnlyTheJournalRemembersTheDirectory() throws IOException {
+    DurableFiles.deleteRecursively(home.resolve("records"));
+    pause(1);
+    assertThat(doubts(diff())).containsExactly("memory");
+  }
+
+  @Test
+  void emptiedDirectoryStartsANewHistory() throws IOException {
+    for (String name : List.of("saved", "state", "disk")) {
+      Files.delete(vm.resolve(name));
+    }
+    write("set.json", "{}");
+    write("data.ext4", "a volume");
+    pauseFull();
+    assertThat(doubts(request())).containsExactly("set.json", "data.ext4");
+    assertThat(journal.pending().get(1).getParent().getId()).isEmpty();
+  }
+
+  @Test
+  void oldMemoryBesideANewStateIsCertainlyWrongOnlyForFirecracker() throws IOException {
+    touch("state");
+    assertThatThrownBy(() -> publish(request().setMonitor(FIRECRACKER)))
+        .hasMessageContaining("has run since");
+    assertThat(doubts(request())).containsExactly("memory");
+  }
+
+  @Test
+  void publishReadsNoHardLink() throws IOException {
+    Files.createLink(home.resolve("other"), vm.resolve("disk"));
+    assertThatThrownBy(() -> publish(request())).hasMessageContaining("other hard links");
+  }
+
+  @Test
+  void contradictoryRequestIsRejected() {
+    var both = diff();
+    both.getFilesBuilder(0).setFull(true);
+    assertThatThrownBy(() -> publish(both)).hasMessageContaining("both diff and full");
+    assertThatThrownBy(() -> publish(request().addOmit("disk")))
+        .hasMessageContaining("is among the files");
+    assertThatThrownBy(() -> publish(request().addFiles(file("disk"))))
+        .hasMessageContaining("INVALID_ARGUMENT");
+    assertThatThrownBy(() -> publish(request().setId("s1"))).hasMessageContaining("ALREADY_EXISTS");
+  }
+
+  @Test
+  void fileThatChangesAfterItsValidationIsRejectedAndLeavesNothing() throws IOException {
+    pauseFull();
+    atAdmission =
+        () -> assertThatCode(() -> write("disk", "the guest runs")).doesNotThrowAnyException();
+    assertThatThrownBy(() -> publish(request())).hasMessageContaining("pause the VM first");
+    assertThat(CheckedFiles.list(home.resolve("cache/pending"))).hasSize(1);
+  }
+
+  @Test
+  void publishWarnsOfTheOptionsThatItDoesNotRepeat() throws IOException {
+    var all = request().putLabels("team", "a").putRequires("label.gpu", "a100");
+    all.getVmBuilder().setName("web").setKeep(3).setTtlSeconds(60);
+    publish(all);
+    assertThat(warnings(publish(all))).isEmpty();
+    var bare = request();
+    bare.getVmBuilder().setName("web");
+    assertThat(warnings(publish(bare)))
+        .singleElement()
+        .asString()
+        .contains("keep of 3", "ttl", "team", "label.gpu");
+    assertThat(warnings(publish(request()))).singleElement().asString().contains("names no VM");
+  }
+
+  @Test
+  void ofTwoUnrelatedSnapshotsOfAVmTheFirstWins() throws IOException {
+    var call = request();
+    call.getVmBuilder().setName("web");
+    Publication first = publish(call);
+    vm = Files.createDirectory(vm.resolveSibling("other"));
+    pauseFull();
+    Publication second = publish(call.setDirectory(vm.toString()));
+    Lineage lineage = new Lineage(journal);
+    assertThat(second.getConflict()).isTrue();
+    assertThat(warnings(second)).singleElement().asString().contains("stays pending");
+    assertThat(lineage.newest(journal.pendingOf("web"), GetSetResponse.getDefaultInstance()))
+        .hasValue(first);
+    journal.update(second, entry -> entry.setLost("overtaken"));
+    assertThat(lineage.lost(publish(call))).hasValue("overtaken");
+    assertThat(lineage.lost(first)).isEmpty();
   }
 }

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
@@ -111,6 +113,49 @@ class SnapshotJournalTest extends JournalFixture {
     restartWithOldEntry(full);
     restartWithEmptyAgentDir();
     assertResumes(1);
+    assertResumes(2);
+  }
+
+  @Test
+  void saveWhoseEntryCannotBeWrittenIsNotAcceptedByTheNextStart() throws IOException {
+    Path obstacle = Files.createDirectories(temp.resolve("agent/snapshots/s1/obstacle"));
+    assertThatThrownBy(() -> acceptFull(1)).isInstanceOf(IOException.class);
+    assertThat(journal.all()).isEmpty();
+    DurableFiles.deleteRecursively(obstacle.getParent());
+    restart();
+    assertThat(journal.all()).isEmpty();
+    assertThat(temp.resolve("cache/pending")).isEmptyDirectory();
+  }
+
+  @Test
+  void endedEntryCannotChangeAndFreesItsFiles() throws IOException {
+    Publication entry = acceptFull(1);
+    assertThatThrownBy(() -> journal.begin("other", "s1")).hasMessageContaining("ALREADY_EXISTS");
+    journal.end(entry, ended -> ended.setDurable(Asset.getDefaultInstance()));
+    assertThat(journal.update(entry, next -> next.setDiscarded(true))).isFalse();
+    assertThat(journal.ends()).isEqualTo(1);
+    assertThat(temp.resolve("cache/pending")).isEmptyDirectory();
+    restart();
+    assertThat(journal.find("s1").orElseThrow().hasDurable()).isTrue();
+    assertThat(acceptFull(2).getNumber()).isEqualTo(2);
+  }
+
+  @Test
+  void trimForgetsOnlyOldEntriesThatNoPendingSaveNeeds() throws IOException {
+    Publication parent = acceptFull(1);
+    acceptDiff(2, parent.getContent());
+    journal.end(parent, ended -> ended.setDurable(Asset.getDefaultInstance()));
+    for (int number = 3; number <= 2052; number++) {
+      Files.write(
+          temp.resolve("agent/snapshots/s" + number),
+          CheckedFiles.encode(draft(number).setNumber(number).setDiscarded(true).build()));
+    }
+    restart();
+    journal.trim();
+    assertThat(journal.find("s3")).isEmpty();
+    assertThat(temp.resolve("agent/snapshots/s3")).doesNotExist();
+    assertThat(journal.find("s4").orElseThrow().hasContent()).isFalse();
+    assertThat(journal.find("s1").orElseThrow().hasContent()).isTrue();
     assertResumes(2);
   }
 }
