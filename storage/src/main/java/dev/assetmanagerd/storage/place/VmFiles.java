@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -116,8 +117,12 @@ public final class VmFiles implements AutoCloseable {
    * Whether a name is a symbolic link or a block device. Either can be a disk, but is never opened.
    */
   public boolean isLinkOrBlockDevice(String name) throws IOException {
-    Inode inode = Inode.of(directory.path().resolve(name));
-    return inode != null && (inode.isSymbolicLink() || inode.isBlockDevice());
+    try {
+      Inode inode = Inode.of(directory.path().resolve(name));
+      return inode != null && (inode.isSymbolicLink() || inode.isBlockDevice());
+    } catch (InvalidPathException e) {
+      return false; // the VM's user can create names that this JVM cannot encode
+    }
   }
 
   /**

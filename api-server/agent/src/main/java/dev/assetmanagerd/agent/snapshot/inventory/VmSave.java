@@ -67,7 +67,7 @@ public final class VmSave {
     List<String> omit = new ArrayList<>(call.getOmitList());
     if (uses.getMonitorCount() == 0) {
 
-      omit.addAll(inventory.vmmFiles());
+      omit.addAll(Sets.difference(inventory.vmmFiles(), roles.keySet()));
     }
     CreateSetRequest.Builder set =
         CreateSetRequest.newBuilder()

@@ -29,7 +29,8 @@ final class OwnerRules {
     input.files().forEach(file -> check(file, input.record()));
     if (input.vmmFiles().isEmpty()) {
       for (String name : input.inventory().unsavedStates()) {
-        if (!((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
+        if (!input.isSource(name)
+            && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
           throw rejected(
               "files: the VMM has written %s; name the memory and state files, or name that one in omit to save only the disks",
               name);
