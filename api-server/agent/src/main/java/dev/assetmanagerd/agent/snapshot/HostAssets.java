@@ -21,6 +21,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.host.prepare.AssetSource.Newest;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
@@ -43,7 +44,7 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Adds this host's pending snapshots to the assets of the cluster, and records where sets are *
+ * Adds this host's pending snapshots to the assets of the cluster, and records where sets are
  * placed.
  *
  * @param seesPending false if a pending snapshot must not hide a stored one with its id
@@ -56,7 +57,7 @@ public record HostAssets(
     HostSecrets secrets,
     boolean seesPending)
     implements AssetSource {
-  /** VMs get copies of these files. A monitor that runs as root could write through a link. */
+  /** VMs get copies of these files. A VMM that runs as root could write through a link. */
   private record Pending(SnapshotJournal journal, Publication entry, PendingFiles files)
       implements Unstored {
     @Override

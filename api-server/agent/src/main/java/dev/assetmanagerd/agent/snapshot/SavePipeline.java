@@ -28,6 +28,7 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Takes a save from its inventory to the journal: validate, capture, accept. It rejects all that it
@@ -71,38 +72,61 @@ final class SavePipeline {
   /** When this returns, the save survives a power cut. */
   Publication run(VmFiles directory, SaveInput input, Receipt receipt) throws IOException {
     Optional<UnfinishedSaves.Unfinished> earlier = unfinished.take(input);
-    String token = earlier.map(UnfinishedSaves.Unfinished::token).orElse(receipt.token());
-    CapturedSave save = earlier.map(UnfinishedSaves.Unfinished::save).orElse(null);
-    SavePlan plan = save == null ? validate(directory, input) : save.plan();
-    Publication planned = NewEntries.planned(receipt.withToken(token), plan);
-    PendingFiles files =
-        save == null ? journal.begin(token, planned.getSet().getId()) : save.files();
-    boolean keepForRetry = false;
+    if (earlier.isPresent()) {
+      CapturedSave save = earlier.get().save();
+      Publication planned =
+          NewEntries.planned(receipt.withToken(earlier.get().token()), save.plan());
+      // The cluster is asked again, because the VM may have another owner by now.
+      return accept(input, planned, save, () -> admission.checkEstimate(planned, save.dataBytes()));
+    }
+    SavePlan plan = validate(directory, input);
+    Publication planned = NewEntries.planned(receipt, plan);
+    PendingFiles files = journal.begin(receipt.token(), planned.getSet().getId());
+    Verdict verdict;
+    CapturedSave save;
     try (Capture capture = new Capture(journal, directory, plan, files)) {
-      // A retry asks again, because the VM may have changed its owner meanwhile.
-      Verdict verdict =
-          admission.checkEstimate(planned, save == null ? capture.linkParents() : save.dataBytes());
-      if (save == null) {
-        save = capture.copy();
+      verdict = admission.checkEstimate(planned, capture.linkParents());
+      save = capture.copy();
+    } catch (IOException | RuntimeException e) {
+      discard(files, e);
+      throw e;
+    }
+    return accept(input, planned, save, () -> verdict);
+  }
+
+  /**
+   * Hands the copy to the journal. If the caller has timed out, it is kept for the retry instead.
+   */
+  private Publication accept(
+      SaveInput input, Publication planned, CapturedSave save, Supplier<Verdict> verdict)
+      throws IOException {
+    try {
+      return journal.accept(entry(planned, save, verdict.get()), save.files());
+    } catch (IOException | RuntimeException e) {
+      if (journal.find(planned.getToken()).isPresent()) {
+        throw e; // it is accepted, so the files are the journal's
       }
-      return journal.accept(entry(planned, save, verdict), files);
-    } catch (StatusRuntimeException e) {
-      if (save != null && !Answers.isAwaited() && journal.find(token).isEmpty()) {
-        keepForRetry = true;
-        unfinished.keep(new UnfinishedSaves.Unfinished(token, input, save));
+      if (e instanceof StatusRuntimeException && !Answers.isAwaited()) {
+        unfinished.keep(new UnfinishedSaves.Unfinished(planned.getToken(), input, save));
+      } else {
+        discard(save.files(), e);
       }
       throw e;
-    } catch (IOException e) {
-      if (e instanceof CacheFullException
-          || DiskFailure.of(e, files.directory(), 0) == DiskFailure.NO_SPACE) {
-        unfinished.discardAll(); // so that the retry has their space
-        throw noSpace(e);
-      }
-      throw e;
-    } finally {
-      if (!keepForRetry && journal.find(token).isEmpty()) {
-        files.release();
-      }
+    }
+  }
+
+  /**
+   * Deletes the files of a failed save, and throws a clearer error if the cause is a lack of space.
+   */
+  private void discard(PendingFiles files, Exception cause) {
+    boolean full =
+        cause instanceof CacheFullException
+            || (cause instanceof IOException failure
+                && DiskFailure.of(failure, files.directory(), 0) == DiskFailure.NO_SPACE);
+    files.release();
+    if (full) {
+      unfinished.discardAll(); // so that the retry has their space
+      throw noSpace(cause);
     }
   }
 
@@ -138,7 +162,7 @@ final class SavePipeline {
         : entry;
   }
 
-  private StatusRuntimeException noSpace(IOException cause) {
+  private StatusRuntimeException noSpace(Exception cause) {
     int pending = journal.pending().size();
     return ApiErrors.resourceExhausted(
         "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for them: "

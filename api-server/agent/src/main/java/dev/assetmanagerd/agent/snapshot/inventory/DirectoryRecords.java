@@ -85,8 +85,8 @@ public final class DirectoryRecords {
   private final AtomicInteger newUsers = new AtomicInteger();
 
   /**
-   * How each directory looked when it was last found to be there, by its identity. Opening it costs
-   * far more.
+   * The inode and time of each directory at the last sweep, by its identity. Comparing these is
+   * much cheaper than opening it.
    */
   @GuardedBy("this")
   private Map<String, Object> lastSeen = Map.of();
@@ -100,7 +100,7 @@ public final class DirectoryRecords {
         DirectoryRecord record = DirectoryRecord.parseFrom(CheckedFiles.read(file));
         if (file.endsWith(record.getIdentity())) {
           records.put(record.getIdentity(), record);
-          noteSecrets(record);
+          scheduleRevocation(record);
           continue;
         }
       } catch (IOException e) {
@@ -337,13 +337,14 @@ public final class DirectoryRecords {
                 return before;
               }
               if (before != null && !before.getInstance().equals(record.getInstance())) {
-                noteSecrets(before);
+                scheduleRevocation(before);
               }
               Path file = root.resolve(identity);
               try {
                 CheckedFiles.createDirectory(root);
                 if (before == null) {
-                  Files.write(file, CheckedFiles.encode(record)); // a part of it fails its checksum
+                  Files.write(
+                      file, CheckedFiles.encode(record)); // a partial write fails its checksum
                 } else {
                   Files.move(
                       Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
@@ -360,7 +361,7 @@ public final class DirectoryRecords {
     return record.equals(now);
   }
 
-  /** Takes a record from the journal, unless the directory has gone on. */
+  /** Takes a record from the journal, unless a newer one is known. */
   public void recover(DirectoryRecord record) {
     DirectoryRecord known = records.get(record.getIdentity());
     if (known == null
@@ -392,13 +393,13 @@ public final class DirectoryRecords {
     sweeps++;
     Map<String, Object> seen = new HashMap<>();
     for (DirectoryRecord record : List.copyOf(records.values())) {
-      Object look = look(record);
-      if (look.equals(lastSeen.get(record.getIdentity()))
-          || (!(look instanceof NoSuchFileException) && !isGone(record))) {
-        seen.put(record.getIdentity(), look);
+      Object fingerprint = fingerprint(record);
+      if (fingerprint.equals(lastSeen.get(record.getIdentity()))
+          || (!(fingerprint instanceof NoSuchFileException) && !isGone(record))) {
+        seen.put(record.getIdentity(), fingerprint);
         absent.remove(record.getIdentity());
       } else if (absent.putIfAbsent(record.getIdentity(), sweeps) == null) {
-        noteSecrets(record);
+        scheduleRevocation(record);
       }
     }
     lastSeen = seen;
@@ -427,13 +428,13 @@ public final class DirectoryRecords {
     }
   }
 
-  private static Object look(DirectoryRecord record) {
+  private static Object fingerprint(DirectoryRecord record) {
     try {
       BasicFileAttributes now =
           Files.readAttributes(Path.of(record.getPath()), BasicFileAttributes.class);
       return Arrays.asList(now.fileKey(), now.lastModifiedTime());
     } catch (IOException e) {
-      return e; // equals no other look
+      return e; // equals no other fingerprint
     }
   }
 
@@ -466,7 +467,7 @@ public final class DirectoryRecords {
             });
   }
 
-  private void noteSecrets(DirectoryRecord record) {
+  private void scheduleRevocation(DirectoryRecord record) {
     record.getPlacedMap().values().stream()
         .filter(file -> record.hasUid() && !file.getSecretBlob().isEmpty())
         .forEach(file -> toRevoke.put(file.getIdentity(), file.getSecretBlob()));

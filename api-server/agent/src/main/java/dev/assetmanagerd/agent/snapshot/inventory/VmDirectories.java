@@ -25,10 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/**
- * Says what the directory of a claimed VM holds, and which directory may get one. Thread-safe;
- * blocks.
- */
+/** Inspects, flushes and clears the directories of owned VMs. Thread-safe; blocks. */
 public record VmDirectories(DirectoryRecords records, Placement placement) {
 
   /** The record of the VM that a directory holds; empty if it is gone, emptied or unknown. */
@@ -40,7 +37,7 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     }
   }
 
-  /** The present record of an owner; empty if its directory has ceased to hold that VM. */
+  /** The present record of an owner; empty if its directory does not hold that VM. */
   public Optional<DirectoryRecord> current(DirectoryRecord owner) throws IOException {
     return find(owner.getPath()).filter(now -> now.getInstance().equals(owner.getInstance()));
   }
@@ -69,7 +66,7 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     records.flush(record);
   }
 
-  /** Takes back the record that a claim has kept through a power cut. */
+  /** Restores a record from its copy in a claim, in case a power cut has lost it. */
   public void recover(DirectoryRecord owner) {
     records.recover(owner);
   }
@@ -140,7 +137,7 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
       List<String> unsaved = inventory.unsaved();
       if (!unsaved.isEmpty()) {
         throw rejected(
-            "target_path: %s has changes to %s that no save has. Use a new directory, or keep them with \"vm create NAME --directory\"",
+            "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
             path, unsaved.get(0));
       }
       for (String name : directory.names()) {

@@ -26,7 +26,7 @@ import java.util.Set;
 
 /** Gets the files of the durable sets that snapshots build on. Thread-safe; blocks. */
 public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeout) {
-  // Uploads must not wait long for room in the cache, because only they may be able to free it.
+  // Uploads must not wait long for space in the cache, because only they may be able to free it.
   private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration BASE_TIMEOUT = Duration.ofMinutes(1);
 
@@ -138,7 +138,7 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
     return hold(set, name);
   }
 
-  /** Returns false if the cache had a damaged copy of a member, which it has now set aside. */
+  /** Returns false if the cache had a damaged copy of a member, which it has now quarantined. */
   boolean verify(Asset member) throws IOException {
     return cache.verifyQuickly(new Sha256(member.getChecksum()));
   }

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The pack of a large file without a base, which is written while the file is being copied. The
  * copy leaves cores idle, and would otherwise delay the upload by the time of the pack. It is read
- * from the VM's own file, so it counts only if it has the bytes that the pause has accepted.
+ * from the VM's own file, so it counts only if it has the bytes that the save was accepted with.
  */
 public record EarlyPack(PendingFiles files, String name, Future<Result> task) {
   private static final Logger log = LoggerFactory.getLogger(EarlyPack.class);
@@ -29,16 +29,16 @@ public record EarlyPack(PendingFiles files, String name, Future<Result> task) {
   static final long MIN_BYTES = 32 << 20;
 
   /** In a burst, the paused VMs need the cores for their copies. */
-  private static final Semaphore TURN = new Semaphore(1);
+  private static final Semaphore ONE_AT_A_TIME = new Semaphore(1);
 
   record Result(Packs.Written written, int packCrc) {}
 
-  /** Does nothing unless the file is large, and the host has time and room. */
+  /** Does nothing unless the file is large, and the host has an idle core and free space. */
   public static void tryStart(PendingFiles files, String name, VmFile source) throws IOException {
     long bytes = source.dataBytes();
     if (bytes < MIN_BYTES
         || files.directory().toFile().getUsableSpace() < 4 * bytes
-        || !TURN.tryAcquire()) {
+        || !ONE_AT_A_TIME.tryAcquire()) {
       return;
     }
     Path target = files.path(name, Form.EARLY_PACK);
@@ -54,13 +54,13 @@ public record EarlyPack(PendingFiles files, String name, Future<Result> task) {
                   return new Result(
                       Packs.write(Layers.of(data), Optional.empty(), target, crc), crc.finish());
                 } finally {
-                  TURN.release();
+                  ONE_AT_A_TIME.release();
                 }
               });
       files.earlyPacks.put(name, new EarlyPack(files, name, task));
     } catch (IOException e) {
       held.close();
-      TURN.release();
+      ONE_AT_A_TIME.release();
       throw e;
     }
   }

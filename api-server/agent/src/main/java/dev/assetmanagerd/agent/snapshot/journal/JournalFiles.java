@@ -33,7 +33,8 @@ public final class JournalFiles {
   private final Path filesRoot;
 
   /**
-   * Has the ends of restored entries, because the AGENT_DIR that has them as pending may return.
+   * Records how restored entries ended, because the old AGENT_DIR, where they are still pending,
+   * may be mounted again.
    */
   private final Path endedRoot;
 
@@ -67,7 +68,7 @@ public final class JournalFiles {
       } else {
         read(file, token)
             .ifPresentOrElse(
-                entry -> entries.put(token, withItsEnd(entry)), () -> damaged.add(file));
+                entry -> entries.put(token, withRecordedEnd(entry)), () -> damaged.add(file));
       }
     }
     List<Publication> copies = new ArrayList<>();
@@ -91,7 +92,7 @@ public final class JournalFiles {
     return List.copyOf(entries.values());
   }
 
-  private Publication withItsEnd(Publication entry) {
+  private Publication withRecordedEnd(Publication entry) {
     String token = entry.getToken();
     Optional<Publication> ended =
         SnapshotJournal.isPending(entry)

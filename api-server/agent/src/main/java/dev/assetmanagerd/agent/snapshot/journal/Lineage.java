@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Says which snapshot comes from which. Ids can be used twice, so they never decide that. */
+/** Determines the ancestry of snapshots. Ids can be reused, so it compares checksums and tokens. */
 public record Lineage(SnapshotJournal journal) {
   /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
   public List<String> ancestry(KnownSet set) {
@@ -62,7 +62,7 @@ public record Lineage(SnapshotJournal journal) {
 
   /** Why a new snapshot is not expected to become its VM's newest. */
   Optional<String> conflict(PublicationOrBuilder entry, CheckSnapshotResponse verdict) {
-    // Below format level 8, the cluster does not recognise a parent that is just landing.
+    // Below format level 8, the cluster does not recognise a parent that is just being registered.
     boolean reliable = verdict.getRevision() != 0 || entry.getParent().getPublication().isEmpty();
     return Optional.of(verdict.getConflict())
         .filter(why -> reliable && !why.isEmpty())

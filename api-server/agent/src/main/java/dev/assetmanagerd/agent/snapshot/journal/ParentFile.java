@@ -16,10 +16,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The file that a diff is laid over, in the form in which this host has it: plain, or as a pack
- * with its base. So a pause expands nothing. Its files stay until it is closed.
+ * The file that a diff applies to, in the form in which this host has it: plain, or as a pack with
+ * its base. So a save expands nothing. Its files stay until it is closed.
  *
- * @param diff lies over the links, if the parent is pending. The next diff includes it, so that
+ * @param diff applies to the links, if the parent is pending. The next diff includes it, so that
  *     diffs form no chains
  */
 public record ParentFile(Map<Form, Link> links, Optional<DiffCopy> diff) implements AutoCloseable {
@@ -50,7 +50,7 @@ public record ParentFile(Map<Form, Link> links, Optional<DiffCopy> diff) impleme
     return Diffs.union(changes, diff.map(DiffCopy::ranges).orElse(List.of()));
   }
 
-  /** Makes the links for a file of a new snapshot, and notes what they must contain. */
+  /** Makes the links for a file of a new snapshot, and records their checksums. */
   public void linkInto(PendingFiles files, String name) throws IOException {
     for (var link : links.entrySet()) {
       Files.createLink(files.path(name, link.getKey()), link.getValue().blob().path());

@@ -68,7 +68,7 @@ public record PendingFile(
       return hold();
     }
     return new MovableFile(
-        written(),
+        writeMerged(),
         left -> {
           if (files.retain()) {
             try {
@@ -98,19 +98,20 @@ public record PendingFile(
       }
       return;
     }
-    if (mayHavePlain() && gives(pass, () -> Layers.of(path(Form.PLAIN)), this::hasPlain)) {
+    if (mayHavePlain()
+        && readsAcceptedBytes(pass, () -> Layers.of(path(Form.PLAIN)), this::hasPlain)) {
       return;
     }
     if (!isDiff() || !hasDiff()) {
       throw lost((isDiff() ? "its diff" : "its copy") + " is damaged or missing");
     }
     try (ParentFile linked = overLinks().orElse(null)) {
-      if (linked != null && gives(pass, linked::layers, this::hasDiffAndLinks)) {
+      if (linked != null && readsAcceptedBytes(pass, linked::layers, this::hasDiffAndLinks)) {
         return;
       }
     }
     try (LocalBlob parent = fetchParent()) {
-      if (!gives(
+      if (!readsAcceptedBytes(
           pass,
           () -> Layers.of(parent.path()).with(diff()),
           () -> hasDiff() && hasParentsBytes(parent.path()))) {
@@ -122,7 +123,7 @@ public record PendingFile(
   /**
    * @param partsAreIntact decides until the CRC of the whole file is known
    */
-  private boolean gives(Pass pass, Source source, PendingFiles.Check partsAreIntact)
+  private boolean readsAcceptedBytes(Pass pass, Source source, PendingFiles.Check partsAreIntact)
       throws IOException {
     Optional<Integer> whole = files.checksum(name, Form.PLAIN).map(Checksum::getSparseCrc);
     int crc;
@@ -201,7 +202,7 @@ public record PendingFile(
     return intact;
   }
 
-  /** Checks the result of {@link #hold} again after its use, so that no damage falls between. */
+  /** Checks the result of {@link #hold} again after its use, in case it was damaged meanwhile. */
   public void recheck(Path held) throws IOException {
     if (!(isInherited() ? hasParentsBytes(held) : hasPlain())) {
       throw new IOException(held + " has changed while it was read");
@@ -217,10 +218,10 @@ public record PendingFile(
     // A crash may have come between a merge and the record of its checksum.
     boolean unrecorded =
         files.checksum(name, Form.DIFF).isPresent() && files.checksum(name, Form.PLAIN).isEmpty();
-    return !unrecorded && hasItsSize(path(Form.PLAIN));
+    return !unrecorded && hasExpectedSize(path(Form.PLAIN));
   }
 
-  private boolean hasItsSize(Path file) throws IOException {
+  private boolean hasExpectedSize(Path file) throws IOException {
     return Files.exists(file)
         && Files.size(file)
             == KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes();
@@ -228,13 +229,13 @@ public record PendingFile(
 
   private boolean hasDiff() throws IOException {
     return files.isIntact(name, Form.DIFF)
-        && (hasItsSize(path(Form.DIFF))
+        && (hasExpectedSize(path(Form.DIFF))
             || Files.size(path(Form.DIFF)) == Diffs.bytes(diff().ranges()));
   }
 
-  /** Whether the link looks as it did at the pause. Reads no bytes. */
+  /** Whether the link looks as it did when the save was accepted. Reads no bytes. */
   private boolean isLinkUntouched() throws IOException {
-    return hasItsSize(path(Form.LINK))
+    return hasExpectedSize(path(Form.LINK))
         && PendingFiles.modifiedNanos(path(Form.LINK)) == entry.getLinkedNanosOrThrow(name);
   }
 
@@ -297,7 +298,7 @@ public record PendingFile(
       Files.deleteIfExists(path(Form.PLAIN));
       Files.deleteIfExists(path(Form.RESERVE));
       try {
-        keepAsPlain(written());
+        keepAsPlain(writeMerged());
       } finally {
         if (reserved > 0 && Files.notExists(path(Form.PLAIN))) {
           var unused = files.tryReserve(name, Form.RESERVE, reserved);
@@ -312,7 +313,7 @@ public record PendingFile(
   }
 
   /** Writes the plain bytes into a new file. */
-  private Path written() throws IOException {
+  private Path writeMerged() throws IOException {
     Path target = files.room.newFile();
     try {
       read(

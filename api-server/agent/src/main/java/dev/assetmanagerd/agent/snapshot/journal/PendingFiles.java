@@ -106,7 +106,7 @@ public final class PendingFiles {
     return Optional.ofNullable(checksums.get(fileName(name, form)));
   }
 
-  /** Notes what a file must contain. The journal saves that with the next change of the entry. */
+  /** Records a file's checksum. The journal saves that with the next change of the entry. */
   public void expect(String name, Form form, Checksum checksum) {
     checksums.put(fileName(name, form), checksum);
   }
@@ -181,7 +181,10 @@ public final class PendingFiles {
     DurableFiles.syncDirectory(DurableFiles.directoryOf(directory));
   }
 
-  /** Gives the room the size of the files. Links and reserved space do not count. */
+  /**
+   * Sets the reservation in the cache to the size of the files. Links and reserved space do not
+   * count.
+   */
   public synchronized void recount() throws IOException {
     long bytes = 0;
     for (Path file : CheckedFiles.list(directory)) {

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The pack of one file of a pending snapshot. All that goes into it is checked after it was read,
- * so that no damage falls between the check and the use. For one thread.
+ * so that damage between the check and the use cannot go unnoticed. For one thread.
  */
 public record PendingPack(PendingFile file) {
   private static final Logger log = LoggerFactory.getLogger(PendingPack.class);
@@ -55,7 +55,7 @@ public record PendingPack(PendingFile file) {
 
   private Packs.Written write(Layers source, Optional<Pack> base) throws IOException {
     try {
-      // The cache sets a damaged base aside, so the second round fetches it.
+      // The cache quarantines a damaged base, so the second round fetches it.
       for (int round = 0; base.isPresent() && round < 2; round++) {
         Optional<Packs.Written> pack = writeOnBase(source, base.get());
         if (pack.isPresent()) {

@@ -40,8 +40,8 @@ import java.util.stream.Stream;
 
 /**
  * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
- * durable or discarded. It stays for a time after that, to answer for its id and its idempotency
- * key. Thread-safe; only changes wait for the disk.
+ * durable or discarded. It stays for a time after that, to answer calls that name its id or its
+ * idempotency key. Thread-safe; only changes wait for the disk.
  */
 public final class SnapshotJournal {
   private static final int MAX_PENDING = 4096;
@@ -171,7 +171,7 @@ public final class SnapshotJournal {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
 
-  /** Adds the ids and checksums that a pending set has got meanwhile. */
+  /** Adds the ids and checksums that a set has received by becoming durable. */
   public KnownSet current(KnownSet set) {
     return find(set.getPublication())
         .filter(Publication::hasContent)
@@ -263,7 +263,7 @@ public final class SnapshotJournal {
     }
   }
 
-  /** The names in the cache that the next diffs of this host's VMs may be laid over. */
+  /** The names in the cache that the next diffs of this host's VMs may apply to. */
   public Set<String> parentsInUse() {
     Set<String> names = new HashSet<>();
     for (DirectoryRecord record : directories.all()) {
