@@ -7,6 +7,9 @@ import java.util.UUID;
 
 /** Identifies one run of the kernel. Data that was not flushed can be trusted only within it. */
 public final class BootId {
+  /** Tests that simulate a reboot name another file with this system property. */
+  public static final String FILE_PROPERTY = "assetmanagerd.bootid";
+
   private static final String CURRENT = read();
 
   private BootId() {}
@@ -17,7 +20,9 @@ public final class BootId {
 
   private static String read() {
     try {
-      return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+      return Files.readString(
+              Path.of(System.getProperty(FILE_PROPERTY, "/proc/sys/kernel/random/boot_id")))
+          .strip();
     } catch (IOException e) {
       return UUID.randomUUID().toString(); // every restart then counts as a reboot
     }

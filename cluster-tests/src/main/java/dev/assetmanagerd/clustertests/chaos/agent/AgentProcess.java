@@ -8,6 +8,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.chaos.nemesis.PowerDisk;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.FreePorts;
@@ -126,6 +127,30 @@ public final class AgentProcess implements AutoCloseable {
       }
     } finally {
       kill();
+    }
+  }
+
+  /** Kills the agent while its disk loses all unflushed data. It starts when the disk is back. */
+  void cutPower(PowerDisk disk) {
+    ProcessHandle agent = awaitProcess();
+    Path status = Path.of("/proc/" + agent.pid() + "/status");
+    Shell.run(List.of("sh", "-c", "kill -STOP " + supervisor.pid() + " " + agent.pid()));
+    try {
+      disk.lose(
+          () -> {
+            agent.destroyForcibly();
+            // It remains a zombie while its supervisor is stopped.
+            await("the agent closes its files")
+                .atMost(WAIT_MAX)
+                .pollInterval(POLL)
+                .until(
+                    () ->
+                        Files.readAllLines(status)
+                            .containsAll(List.of("State:\tZ (zombie)", "Threads:\t1")));
+          });
+      expectedExits.add("exit code -9");
+    } finally {
+      Shell.run(List.of("sh", "-c", "kill -CONT " + supervisor.pid()));
     }
   }
 

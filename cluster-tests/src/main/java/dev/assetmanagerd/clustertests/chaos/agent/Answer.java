@@ -41,6 +41,13 @@ record Answer(Code code, List<String> texts) {
     return this;
   }
 
+  /** Drops the warning that the manual announces for a release during an outage. */
+  Answer withoutDelayedRelease() {
+    return new Answer(
+        code,
+        texts.stream().filter(text -> !text.contains("does not know of the release yet")).toList());
+  }
+
   void assertClean(String check) {
     if (!isClean()) {
       throw new BrokenPromise(check, word() + " " + texts);

@@ -3,7 +3,9 @@ package dev.assetmanagerd.clustertests.chaos.agent;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.collect.Lists;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Status.Code;
 import java.io.IOException;
 import java.time.Duration;
@@ -37,6 +39,7 @@ final class CutOffVm {
   private final VmHost near;
   private final List<ModelVm.Kept> lost = new ArrayList<>();
   private ModelVm vm;
+  private String formerToken = "";
   private @Nullable Guest former;
 
   CutOffVm(Fate fate, ModelVm vm) {
@@ -47,7 +50,9 @@ final class CutOffVm {
   }
 
   void beforeCut() throws IOException {
-    vm.start(far);
+    VmHost.Prepared prepared = far.prepare(vm.name, vm.newDirectory());
+    vm.start(prepared);
+    formerToken = prepared.response().getOwnershipToken();
     vm.save(vm.pause().setRelease(fate == Fate.CUT_OFF_CLAIM));
     vm.settle();
   }
@@ -112,6 +117,10 @@ final class CutOffVm {
     }
     // The former owner must get the head, although it still has its lost saves.
     vm.move();
+    if (fate == Fate.FORCED_REUSE) {
+      vm.stop(); // a run without a save must not wait for the saves of the deleted VM
+      vm.start(far);
+    }
     vm.save(vm.pause());
     vm.delete();
     for (ModelVm.Kept save : Lists.reverse(lost)) {
@@ -130,8 +139,11 @@ final class CutOffVm {
   }
 
   private void checkLostSaves() {
+    var wait = AwaitVmRequest.newBuilder().setName(vm.name).setOwnershipToken(formerToken).build();
     VmRule.ONE_OWNER.expectRefusal(
-        "the wait of a former owner", far.awaitDurable(vm.name), Code.ABORTED);
+        "the wait of a former owner",
+        far.answer(VmServiceGrpc.getAwaitVmMethod(), wait),
+        Code.ABORTED);
     List<String> ids = lost.stream().map(ModelVm.Kept::id).toList();
     if (!isDeleted()) {
       await("the VM lists its lost saves " + ids)
@@ -146,6 +158,7 @@ final class CutOffVm {
     } else if (fate == Fate.FORCED_REUSE) {
       VmRule.STAYS_DELETED.expect(
           "the new VM's pending saves", List.of(), near.get(vm.name).getPendingList());
+      far.awaitDurable(vm.name).allow(VmRule.STAYS_DELETED.check);
     }
   }
 

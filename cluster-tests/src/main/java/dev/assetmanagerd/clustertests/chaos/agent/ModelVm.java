@@ -182,14 +182,22 @@ final class ModelVm {
   }
 
   void save(SaveVmRequest.Builder request) {
-    offer(request).assertClean(PauseRun.CAREFUL);
+    Answer answer = offer(request);
+    (request.getRelease() ? answer.withoutDelayedRelease() : answer).assertClean(PauseRun.CAREFUL);
   }
 
   /**
    * If the agent accepts the save, it must have the guest's present moment, whatever the warnings.
    */
   Answer offer(SaveVmRequest.Builder request) {
-    VmHost.Saved saved = host.save(request);
+    return record(request, host.save(request));
+  }
+
+  Answer offerOnce(SaveVmRequest.Builder request) {
+    return record(request, host.saveOnce(request));
+  }
+
+  private Answer record(SaveVmRequest.Builder request, VmHost.Saved saved) {
     if (saved.answer().isAccepted()) {
       Moment moment = guest().moment();
       last = new Kept(saved.id(), request.getFilesCount() == 0 ? moment.withoutMemory() : moment);

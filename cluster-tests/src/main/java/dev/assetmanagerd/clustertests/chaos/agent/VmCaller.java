@@ -56,13 +56,12 @@ final class VmCaller {
       case CONTENDED_PREPARE -> contend();
       case HASTY_MOVE -> {
         vm.save(vm.pause());
-        vm.save(vm.pause().setRelease(true));
-        var prepared = vm.otherHost().prepare(vm.name, vm.newDirectory());
-        if (prepared.answer().code() == Code.FAILED_PRECONDITION) {
-          vm.move(); // the cluster has not heard of the release yet
-        } else {
-          vm.start(prepared);
+        Answer released = vm.offer(vm.pause().setRelease(true));
+        released.withoutDelayedRelease().assertClean(PauseRun.CAREFUL);
+        if (!released.isClean()) {
+          vm.settle(); // as the warning advises
         }
+        vm.start(vm.otherHost());
       }
       case RESUME_IN_PLACE -> {
         Path used = vm.guest().directory();

@@ -6,6 +6,7 @@ import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
@@ -28,14 +29,21 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
  * An agent that reaches the nodes only through its own relays, with its calls for VMs. Thread-safe.
  */
 record VmHost(
-    String id, AgentProcess process, Path failPoints, List<Relay> lines, PauseHost calls) {
+    String id,
+    AgentProcess process,
+    Path failPoints,
+    Path bootId,
+    List<Relay> lines,
+    PauseHost calls) {
   /** How a prepare has ended. After an error, the response is empty. */
   record Prepared(VmHost host, Path directory, Answer answer, PrepareVmResponse response) {}
 
@@ -47,7 +55,13 @@ record VmHost(
    * addresses on loopback.
    */
   static VmHost start(
-      String id, TestCluster nodes, Path directory, Encryption tls, PauseCounts counts, Closer all)
+      String id,
+      TestCluster nodes,
+      Path directory,
+      Encryption tls,
+      Map<String, String> moreOptions,
+      PauseCounts counts,
+      Closer all)
       throws IOException {
     List<Relay> lines = new ArrayList<>();
     for (Node node : nodes.nodes()) {
@@ -56,6 +70,7 @@ record VmHost(
       lines.add(line);
     }
     Map<String, String> options = new HashMap<>(tls.settings(id));
+    options.putAll(moreOptions);
     options.put(
         "AGENT_NODES",
         lines.stream()
@@ -64,6 +79,9 @@ record VmHost(
     Path failPoints = Files.createDirectories(directory.resolve("fail-points-" + id));
     List<String> program = new ArrayList<>(ProductProgram.command(List.of("agent")));
     program.add(1, "-Dassetmanagerd.failpoints=" + failPoints);
+    Path bootId =
+        Files.writeString(directory.resolve("boot-id-" + id), UUID.randomUUID().toString());
+    program.add(1, "-D" + BootId.FILE_PROPERTY + "=" + bootId);
     Path names =
         Files.writeString(directory.resolve("hosts-" + id), "127.0.0.1 localhost relay.test\n");
     program.add(1, "-Djdk.net.hosts.file=" + names);
@@ -72,7 +90,7 @@ record VmHost(
     ManagedChannel channel =
         tls.secure(NettyChannelBuilder.forTarget(process.uri().getAuthority())).build();
     all.register(channel::shutdownNow);
-    return new VmHost(id, process, failPoints, lines, new PauseHost(channel, counts));
+    return new VmHost(id, process, failPoints, bootId, lines, new PauseHost(channel, counts));
   }
 
   <Q> Answer answer(MethodDescriptor<Q, VmResponse> method, Q request) {
@@ -108,14 +126,22 @@ record VmHost(
                 .getWarningsList());
   }
 
+  /** Does not retry, so the caller sees a full cache. */
+  Saved saveOnce(SaveVmRequest.Builder request) {
+    return saved(
+        () ->
+            VmServiceGrpc.newBlockingStub(calls.agent())
+                .withDeadlineAfter(2, TimeUnit.MINUTES)
+                .saveVm(request.build()));
+  }
+
   Saved save(SaveVmRequest.Builder request) {
+    return saved(() -> calls.call(VmServiceGrpc.getSaveVmMethod(), request.build()));
+  }
+
+  private Saved saved(Supplier<SaveVmResponse> call) {
     var response = SaveVmResponse.newBuilder();
-    Answer answer =
-        Answer.of(
-            () ->
-                response
-                    .mergeFrom(calls.call(VmServiceGrpc.getSaveVmMethod(), request.build()))
-                    .getWarningsList());
+    Answer answer = Answer.of(() -> response.mergeFrom(call.get()).getWarningsList());
     if (answer.isAccepted()) {
       calls.counts().countPause();
     }

@@ -11,6 +11,7 @@ import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.bench.SelfSignedTls;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
+import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
@@ -32,8 +33,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /**
- * Checks the six rules of VMs on S3 and with TLS, while hosts are cut off, and agents and nodes
- * die.
+ * Checks the six rules of VMs on S3 and with TLS, while hosts are cut off or lose power, a cache
+ * runs full, and agents and nodes die.
  */
 public final class VmRun {
   public static final String ID = "vms";
@@ -44,7 +45,8 @@ public final class VmRun {
     PARTITION,
     KILLED_AGENT,
     HALTED_AGENT,
-    KILLED_LEADER
+    KILLED_LEADER,
+    FULL_CACHE
   }
 
   private interface Action<T> {
@@ -53,6 +55,7 @@ public final class VmRun {
 
   private final TestCluster nodes;
   private final ModelVm.Ground ground;
+  private final FragileHost fragile;
   private final PauseCounts counts;
   private final Random random;
   private final BrokenPromises broken = new BrokenPromises();
@@ -63,7 +66,8 @@ public final class VmRun {
   private final AtomicInteger stepsBegun = new AtomicInteger();
   private volatile boolean over;
 
-  private VmRun(TestCluster nodes, ModelVm.Ground ground, long seed) {
+  private VmRun(TestCluster nodes, ModelVm.Ground ground, FragileHost fragile, long seed) {
+    this.fragile = fragile;
     this.nodes = nodes;
     this.ground = ground;
     this.counts = ground.counts();
@@ -95,20 +99,25 @@ public final class VmRun {
       PauseCounts counts = new PauseCounts();
       List<VmHost> hosts =
           List.of(
-              VmHost.start("a0", nodes, directory, ofHosts, counts, all),
-              VmHost.start("a1", nodes, directory, ofHosts, counts, all));
+              VmHost.start("a0", nodes, directory, ofHosts, Map.of(), counts, all),
+              VmHost.start("a1", nodes, directory, ofHosts, Map.of(), counts, all));
+      FragileHost fragile = new FragileHost(nodes, directory, ofHosts, counts, all);
       ByteString bytes = PauseRun.createTemplate(nodes);
       Moment template = new Moment(Map.of(Guest.KERNEL, bytes, Guest.DISK, bytes));
       hosts.forEach(host -> host.process().awaitListening());
       VmRun run =
           new VmRun(
-              nodes, new ModelVm.Ground(hosts, nodes.jailerDirectory(), template, counts), seed);
+              nodes,
+              new ModelVm.Ground(hosts, nodes.jailerDirectory(), template, counts),
+              fragile,
+              seed);
       run.play(saves);
       return new AgentRuns.Result(
           run.broken.all(),
-          "%d saves%s%s"
+          "%d saves%s%s%s"
               .formatted(
                   counts.pauses(),
+                  Need.POWER.missing().map(why -> ", no power cuts: " + why).orElse(""),
                   run.broken.isEmpty() ? "" : ", see " + directory,
                   counts.table()));
     }
@@ -122,14 +131,17 @@ public final class VmRun {
             .toList();
     try {
       do {
+        Random own = new Random(random.nextLong());
+        Thread third = Threads.start("fragile-host", () -> strainFragileHost(own));
         partition(ground.hosts().get(random.nextInt(2)), random.nextBoolean());
         haltAgents();
+        Uninterruptibles.joinUninterruptibly(third);
       } while (broken.isEmpty() && counts.pauses() < saves);
     } finally {
       over = true;
       callers.forEach(Uninterruptibles::joinUninterruptibly);
     }
-    for (VmHost host : ground.hosts()) {
+    for (VmHost host : allHosts()) {
       host.process().assertNoCrash();
     }
     if (broken.isEmpty()) {
@@ -140,6 +152,16 @@ public final class VmRun {
                   steps, List.of(Fault.values()), List.of(CutOffVm.Fate.values())))
           .forEach(kind -> broken.note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
     }
+  }
+
+  private Iterable<VmHost> allHosts() {
+    return Iterables.concat(ground.hosts(), List.of(fragile.host));
+  }
+
+  private void strainFragileHost(Random own) {
+    broken.noteFailure(List.of("a full cache"), () -> fragile.fillCache(ground, own));
+    counts.count(Fault.FULL_CACHE);
+    broken.noteFailure(List.of("a power cut"), () -> fragile.cutPower(ground, own));
   }
 
   private void call(Random own) {
@@ -233,7 +255,7 @@ public final class VmRun {
   }
 
   private void checkThatNothingIsLeft() {
-    for (VmHost host : ground.hosts()) {
+    for (VmHost host : allHosts()) {
       VmRule.STAYS_DELETED.expect(
           "the VMs",
           List.of(),

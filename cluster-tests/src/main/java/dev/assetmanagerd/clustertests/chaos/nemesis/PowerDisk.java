@@ -67,7 +67,7 @@ public final class PowerDisk implements AutoCloseable {
    *
    * @param off runs while the disk has no power; must end all processes with open files on it
    */
-  void lose(Runnable off) {
+  public void lose(Runnable off) {
     power.writeLock().lock();
     try {
       run("xfs_io", "-x", "-c", "shutdown", mountPoint.toString());

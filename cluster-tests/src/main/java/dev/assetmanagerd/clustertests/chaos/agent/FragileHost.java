@@ -1,0 +1,180 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import com.google.common.io.Closer;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
+import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
+import dev.assetmanagerd.clustertests.chaos.nemesis.PowerDisk;
+import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import io.grpc.Status.Code;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.UUID;
+
+/** A host whose small cache runs full, and whose disk loses power. For one thread. */
+final class FragileHost {
+  /** What a VM has last done when the power fails. */
+  enum PowerCut {
+    /** The agent has accepted a save that only this host has. */
+    POWER_CUT_AFTER_SAVE,
+    /** The VMM has written memory and state, and nobody has saved them. */
+    POWER_CUT_AFTER_PAUSE,
+    /** The guest has flushed a write to its disk. */
+    POWER_CUT_AFTER_WRITE,
+    POWER_CUT_AFTER_PREPARE
+  }
+
+  /** Far more than the cache can hold. */
+  private static final int MAX_SAVES = 100;
+
+  final VmHost host;
+  private final Path root;
+  private final Optional<PowerDisk> disk;
+
+  FragileHost(TestCluster nodes, Path directory, Encryption tls, PauseCounts counts, Closer all)
+      throws IOException {
+    root = directory.resolve("disk");
+    disk =
+        Need.POWER.missing().isPresent()
+            ? Optional.empty()
+            : Optional.of(PowerDisk.mount(directory, root));
+    disk.ifPresent(mounted -> all.register(mounted::close));
+    Path jails = Files.createDirectories(root.resolve("jails"));
+    host =
+        VmHost.start(
+            "a2",
+            nodes,
+            directory,
+            tls,
+            Map.of(
+                "AGENT_DIR",
+                root.resolve("agent").toString(),
+                "PREPARE_ROOTS",
+                nodes.jailerDirectory() + "," + jails,
+                "MAX_CACHE_SIZE",
+                "16MiB"),
+            counts,
+            all);
+  }
+
+  /** Saves pile up in an outage. The one that does not fit must cost none of the others. */
+  void fillCache(ModelVm.Ground others, Random random) throws IOException {
+    ModelVm vm = resumedVm(others, random);
+    SaveVmRequest.Builder request;
+    Answer answer;
+    int saves = 0;
+    try {
+      disconnect();
+      do {
+        request = vm.pause(vm.guest(), false);
+        answer = vm.offerOnce(request);
+      } while (answer.isAccepted() && ++saves < MAX_SAVES);
+    } finally {
+      host.lines().forEach(Relay::heal);
+    }
+    VmRule.BYTES_STAY.expectRefusal("a save into a full cache", answer, Code.RESOURCE_EXHAUSTED);
+    vm.settle();
+    vm.checkBytes(vm.otherHost(), vm.last());
+    vm.save(request);
+    vm.move();
+    vm.delete();
+  }
+
+  /** Does nothing on a machine that cannot mount a disk. */
+  void cutPower(ModelVm.Ground others, Random random) throws IOException {
+    if (disk.isEmpty()) {
+      return;
+    }
+    Map<PowerCut, ModelVm> vms = new EnumMap<>(PowerCut.class);
+    for (PowerCut kind : PowerCut.values()) {
+      vms.put(kind, resumedVm(others, random));
+    }
+    Path unflushed = root.resolve("unflushed-" + UUID.randomUUID());
+    try {
+      disconnect();
+      for (var vm : vms.entrySet()) {
+        before(vm.getKey(), vm.getValue());
+      }
+      Files.writeString(host.bootId(), UUID.randomUUID().toString());
+      Files.writeString(unflushed, "data");
+      host.process().cutPower(disk.get());
+    } finally {
+      host.lines().forEach(Relay::heal);
+    }
+    if (Files.exists(unflushed) && Files.readString(unflushed).equals("data")) {
+      throw new BrokenPromise(CheckNames.ENOUGH, "the power cut has kept unflushed data");
+    }
+    for (var entry : vms.entrySet()) {
+      ModelVm vm = entry.getValue();
+      after(entry.getKey(), vm);
+      vm.move(); // compares all bytes with the last accepted save
+      vm.delete();
+      others.counts().count(entry.getKey());
+    }
+  }
+
+  private static void before(PowerCut kind, ModelVm vm) throws IOException {
+    switch (kind) {
+      case POWER_CUT_AFTER_SAVE -> vm.save(vm.pause());
+      case POWER_CUT_AFTER_PAUSE -> {
+        vm.guest().run();
+        vm.guest().save(false);
+        // As Firecracker does. The disk's last write is still only in the page cache.
+        flush(vm, Guest.SAVED_MEMORY);
+        flush(vm, Guest.STATE);
+      }
+      case POWER_CUT_AFTER_WRITE -> {
+        vm.guest().run();
+        flush(vm, Guest.DISK);
+      }
+      case POWER_CUT_AFTER_PREPARE -> {}
+    }
+  }
+
+  private static void after(PowerCut kind, ModelVm vm) {
+    SaveVmRequest.Builder disksOnly = vm.request(false).clearFiles().setRelease(true);
+    switch (kind) {
+      case POWER_CUT_AFTER_SAVE -> vm.settle();
+      case POWER_CUT_AFTER_PAUSE ->
+          VmRule.ONE_MOMENT.expectRefusal(
+              "a save of memory from before a reboot",
+              vm.offer(vm.request(false)),
+              Code.FAILED_PRECONDITION);
+      case POWER_CUT_AFTER_WRITE, POWER_CUT_AFTER_PREPARE ->
+          vm.offer(disksOnly).allow(PauseRun.CAREFUL);
+    }
+  }
+
+  private static void flush(ModelVm vm, String file) throws IOException {
+    DurableFiles.syncFile(vm.guest().directory().resolve(file));
+  }
+
+  private void disconnect() throws IOException {
+    for (Relay line : host.lines()) {
+      line.cut();
+    }
+  }
+
+  /** Returns a VM that another host has saved, and that now runs on this host's disk. */
+  private ModelVm resumedVm(ModelVm.Ground others, Random random) throws IOException {
+    VmHost other = others.hosts().get(0);
+    var ground =
+        new ModelVm.Ground(
+            List.of(host, other), others.jails(), others.template(), others.counts());
+    ModelVm vm = ModelVm.create(ground, other, random);
+    vm.start(other);
+    vm.save(vm.pause().setRelease(true));
+    vm.settle();
+    vm.start(host.prepare(vm.name, root.resolve("jails").resolve(vm.name)));
+    return vm;
+  }
+}
