@@ -79,6 +79,20 @@ class ErasureRulesTest {
   }
 
   @Test
+  void recordOfAnotherVmWithTheSameNameAndRevisionIsNotErased() {
+    VmNote same =
+        original.database.read(view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+    VmNote other = same.toBuilder().setRecord(same.getRecord().toBuilder().setCreatedAt(1)).build();
+
+    repeatErasure();
+
+    assertThat(List.of(same, other))
+        .filteredOn(
+            record -> restored.database.<Boolean>read(view -> view.erasures().covers(record)))
+        .containsExactly(same);
+  }
+
+  @Test
   void recoveryRecordNamesTheBlobsOfReplacedSaves() {
     for (Command step : List.of(pause("b", "a", set -> {}), VmTestCommands.collect("a"))) {
       accept(original, step);

@@ -216,7 +216,7 @@ final class OrphanSweep {
     } else {
       orphans.condemn(plan.term(), found.orphans(), report, check);
       if (plan.asked() && ownership.keepsOrphans() && !leavesYounger(found, check)) {
-        ownership.stopKeepingOrphans();
+        ownership.keepOrphans(false);
       }
     }
   }

@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -35,6 +36,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
   private final String nodeId;
   private final RegistryAccess registry;
   private final Stores stores;
+  private final StoreOwnership ownership;
   private final MemberStatuses members;
   private final Optional<StoreMover> mover;
 
@@ -48,6 +50,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     this.nodeId = node.nodeId();
     this.registry = node.registry();
     this.stores = stores;
+    this.ownership = records.ownership();
     this.members = members;
     this.mover = stores.next.map(target -> new StoreMover(node, stores, target, members, records));
     if (mover.isPresent()) {
@@ -124,7 +127,10 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
           synchronized (stores.ending) {
             StoreState state = state();
             if (state.hasRunning()) {
-              Handover.removePointer(stores.configured.blobs(), state.getMoveId());
+              // After a restore, the pointer means that the lost cluster has finished this move.
+              if (ownership.refusal().isEmpty()) {
+                Handover.removePointer(stores.configured.blobs(), state.getMoveId());
+              }
               propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
             }
           }

@@ -201,6 +201,9 @@ final class Reconciliation {
           advanced ? withFormerBlobs(state, states) : state,
           !states.contains(merged),
           ours.map(VmNote::getSequence).orElse(0L));
+      if (advanced) {
+        ownership.keepOrphans(true); // an outdated registry may lack images too
+      }
     }
     return new Result(
         name, absorbed, quarantine(damaged, Ancestry.of(state)), Optional.of(state), advanced);
@@ -227,12 +230,15 @@ final class Reconciliation {
   /** Reduces the record of an erased VM to that of a deleted one. */
   private VmNote unlessErased(VmNote record) {
     if (record.getRecord().getDeleted()
-        || !registry.<Boolean>readLocal(
-            view -> view.erasures().covers(record.getName(), record.getRecord()))) {
+        || !registry.<Boolean>readLocal(view -> view.erasures().covers(record))) {
       return record;
     }
-    VmNote.Builder erased = record.toBuilder().clearSaves().clearMembers();
-    VmRows.endClaim(erased.getRecordBuilder().setDeleted(true), record.getRecord().getClaim());
+    VmNote.Builder erased =
+        record.toBuilder()
+            .clearSaves()
+            .clearMembers()
+            .addAllFormerLocations(SaveFiles.ownLocations(record));
+    VmRows.markDeleted(erased.getRecordBuilder());
     return erased.build();
   }
 

@@ -9,6 +9,7 @@ import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.VmOptions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -59,12 +60,29 @@ final class RecordMerge {
         .setDiverged(
             choice.diverged()
                 || vm.getDiverged()
-                || (!choice.ours() && ours.getRecord().getDiverged()))
-        .getOptionsBuilder()
-        .setKeep(Math.max(vm.getOptions().getKeep(), loser.getRecord().getOptions().getKeep()));
+                || (!choice.ours() && ours.getRecord().getDiverged()));
+    // A VM inherits nothing from a deleted one of the same name.
+    boolean inherits = choice.diverged() || uid(winner).equals(uid(loser));
+    if (inherits) {
+      retainLonger(vm.getOptionsBuilder(), loser.getRecord().getOptions());
+    }
     VmNote other = choice.diverged() ? withHeadAsCheckpoint(loser) : loser;
     return withSaves(
-        merged.build(), other, save -> isCheckpoint(save) || !hasSeen(winner, save, loser));
+        merged.build(),
+        other,
+        save -> (inherits && isCheckpoint(save)) || !hasSeen(winner, save, loser));
+  }
+
+  private static String uid(VmNote state) {
+    return VmRows.uid(state.getName(), state.getRecord());
+  }
+
+  /** Either side may have the later options, so take those that delete less. */
+  private static void retainLonger(VmOptions.Builder options, VmOptions other) {
+    boolean expires = options.getTtlSeconds() != 0 && other.getTtlSeconds() != 0;
+    options
+        .setKeep(Math.max(options.getKeep(), other.getKeep()))
+        .setTtlSeconds(expires ? Math.max(options.getTtlSeconds(), other.getTtlSeconds()) : 0);
   }
 
   /**
@@ -81,7 +99,10 @@ final class RecordMerge {
     boolean weContinued = weSaved || takingBack || hasUnseenOwner(our, their);
     if (theirs.getSavesCount() == 0) {
       return new Choice(
-          (weContinued && !our.getDeleted()) || our.getRevision() >= their.getRevision(), false);
+          (weContinued && !our.getDeleted())
+              || hasUnseenSave(ours, theirs)
+              || our.getRevision() >= their.getRevision(),
+          false);
     }
     if (ours.getSavesCount() == 0) {
       // Whoever deleted the VM did not know of a later save. A new VM of its name is no conflict.
@@ -89,8 +110,8 @@ final class RecordMerge {
           our.getDeleted()
               && our.getCreatedAt() != 0
               && their.getFirstNumber() <= our.getRevision();
-      return theySaved
-          ? new Choice(false, deleted)
+      return hasUnseenSave(theirs, ours)
+          ? new Choice(false, deleted || hasUnseenOwner(our, their))
           : new Choice(takingBack || our.getRevision() > their.getRevision(), false);
     }
     boolean theyRun = !our.hasOwner() && !takingBack && hasUnseenOwner(their, our);
@@ -120,6 +141,11 @@ final class RecordMerge {
 
   private static boolean hasUnseenHead(VmNote state, VmNote other) {
     return state.getSavesCount() > 0 && !hasSeen(other, state.getSaves(0), state);
+  }
+
+  /** After an earlier merge, the head may be known to the other side while a checkpoint is not. */
+  private static boolean hasUnseenSave(VmNote state, VmNote other) {
+    return state.getSavesList().stream().anyMatch(save -> !hasSeen(other, save, state));
   }
 
   /** Whether a state has, or once had, a save of {@code source}. */

@@ -303,8 +303,8 @@ public final class StoreOwnership {
     return recorded().filter(StoreOwner::getKeepsOrphans).isPresent();
   }
 
-  public synchronized void stopKeepingOrphans() {
-    recorded().ifPresent(old -> record(old, old.toBuilder().clearKeepsOrphans(), false));
+  public synchronized void keepOrphans(boolean keep) {
+    recorded().ifPresent(old -> record(old, old.toBuilder().setKeepsOrphans(keep), false));
   }
 
   boolean hasMarker(StoreOwner owner) {

@@ -118,6 +118,7 @@ final class ErasureHandler {
             .setRevision(vm.getDeletedRevision())
             .addAllEndedClaims(vm.getEndedClaimsList())
             .setErasedAt(time.wallSeconds())
+            .setUid(lasting ? VmRows.uid(name, vm) : "")
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : rows.former(name)) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());

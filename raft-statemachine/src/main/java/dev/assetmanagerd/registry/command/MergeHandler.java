@@ -94,7 +94,7 @@ final class MergeHandler {
       return malformed;
     }
     ErasureRows erasures = new ErasureRows(sql, time);
-    if (record.getSavesCount() > 0 && erasures.covers(name, record.getRecord())) {
+    if (record.getSavesCount() > 0 && erasures.covers(record)) {
       return Outcomes.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
     }
     record.getFormerLocationsList().forEach(location -> erasures.addFormer(name, location));

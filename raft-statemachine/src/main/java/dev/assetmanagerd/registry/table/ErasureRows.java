@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryTime;
@@ -106,10 +107,33 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         .toList();
   }
 
-  /** Whether this state of a VM, which may come from a backup or the store, has been erased. */
-  public boolean covers(String name, VmRecord vm) {
-    return list("SELECT record FROM erasures WHERE name = ?", name).stream()
-        .anyMatch(erasure -> covers(erasure, vm));
+  private List<Erasure> of(String name) {
+    return list("SELECT record FROM erasures WHERE name = ?", name);
+  }
+
+  /** Whether a recovery record belongs to an erased VM. */
+  public boolean covers(VmNote record) {
+    return of(record.getName()).stream().anyMatch(erasure -> covers(erasure, record));
+  }
+
+  /**
+   * The registry that erased a VM may have been outdated. Then it knew neither the VM's last saves,
+   * which are erased too, nor other VMs of the same name, which are not.
+   */
+  private boolean covers(Erasure erasure, VmNote record) {
+    String name = record.getName();
+    String uid = VmRows.uid(name, record.getRecord());
+    if (!erasure.getUid().equals(uid)) {
+      return erasure.getUid().isEmpty() && covers(erasure, record.getRecord());
+    }
+    boolean continued =
+        record.getSavesList().stream()
+                .anyMatch(save -> save.getAsset().getCreatedAt() > erasure.getErasedAt())
+            || new VmRows(sql, formatLevel, clockMillis)
+                .live(name)
+                .filter(vm -> VmRows.uid(name, vm).equals(uid))
+                .isPresent();
+    return !continued || covers(erasure, record.getRecord());
   }
 
   /** Revisions start again in a new cluster, so they alone cannot identify a later VM. */
@@ -161,7 +185,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
   public boolean isErased(String name, VmRecord vm) {
     // A recovery adds erasures in any order.
     return Feature.LASTING_ERASURE.isIn(formatLevel)
-        ? covers(name, vm)
+        ? of(name).stream().anyMatch(erasure -> covers(erasure, vm))
         : lastOf(name)
             .filter(last -> vm.getDeleted() && last.getRevision() == vm.getDeletedRevision())
             .isPresent();

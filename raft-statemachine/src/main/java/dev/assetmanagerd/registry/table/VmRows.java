@@ -318,7 +318,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     put(name, vm.setEndsAt(clockMillis));
   }
 
-  private static void markDeleted(VmRecord.Builder vm) {
+  public static void markDeleted(VmRecord.Builder vm) {
     long revision = Math.max(1, vm.getRevision()) + 1;
     endClaim(vm, vm.getClaim());
     vm.setDeleted(true).setRevision(revision).setDeletedRevision(revision).clearPending();

@@ -1,0 +1,145 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.store.v1.StoreStatus;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** What a cluster does before it has seen the newest records must not cost newer data. */
+@Tag("slow")
+class OutdatedRegistryTest extends DrillFixture {
+  @Test
+  void lateRecordNeitherShortensRetentionNorMixesVmsOfOneName() throws Exception {
+    createVms("timed", "reused");
+    change("Update", "timed", "'ttlSeconds': 3600");
+    change("Restore", "reused", "'checkpoint': '" + state("reused").getHead().getId() + "'");
+    Path early = copyOf(STORE);
+    change("Update", "timed", "'ttlSeconds': 0");
+    node.run("vm", "delete", "reused");
+    createVms("reused");
+    List<String> saves = intactSaves("reused");
+    Path late = copyOf(STORE);
+    failOverTo(early);
+    change("Update", "timed", "'labels': {'site': '2'}");
+    change("Update", "reused", "'labels': {'site': '2'}");
+
+    deliver(late);
+
+    assertThat(state("timed").getOptions().getTtlSeconds()).isZero();
+    assertThat(intactSaves("reused")).isEqualTo(saves);
+  }
+
+  @Test
+  void lateDeletionSparesASaveThatItDidNotKnow() throws Exception {
+    createVms("web");
+    Path early = copyOf(STORE);
+    begin(host, "web", "first-site");
+    pause(host, "first-site", "1");
+    save(host, "web", PAUSED);
+    Path running = copyOf(STORE);
+    for (String moment : List.of("2", "3", "4")) {
+      pause(host, "first-site", moment);
+      save(host, "web", PAUSED);
+    }
+    change("Delete", "web", "'force': true");
+    Path deleted = copyOf(STORE);
+    failOverTo(early);
+    change("Restore", "web", "'checkpoint': '" + state("web").getHead().getId() + "'");
+    String own = state("web").getHead().getId();
+
+    deliver(running);
+    deliver(deleted);
+
+    assertThat(intactSaves("web")).contains(own);
+  }
+
+  @Test
+  void erasureCoversTheLateSavesOfItsVmButNoOtherVmOfItsName() throws Exception {
+    createVms("erased");
+    Path early = copyOf(STORE);
+    createVms("young");
+    List<String> young = intactSaves("young");
+    run("erased", "1");
+    Path secret = blob(asset(run("erased", "2")));
+    Path late = copyOf(STORE);
+    failOverTo(early);
+    change("Create", "young", "'from': 'vm:erased'");
+    change("Delete", "young", "'erase': true");
+    change("Delete", "erased", "'erase': true");
+
+    deliver(late);
+
+    assertThat(recover("")).containsEntry("erased", "deleted");
+    assertThat(intactSaves("young")).isEqualTo(young);
+    change("Delete", "erased", "'erase': true");
+    soon(() -> assertThat(secret).doesNotExist());
+  }
+
+  @Test
+  void scheduledSweepSparesTheImagesThatARollbackHasLost() throws Exception {
+    Path before = copyOf(REGISTRY);
+    createVms("web");
+    image("newer");
+    Path manifest = blob(asset("newer.set"));
+    Files.setLastModifiedTime(manifest, FileTime.fromMillis(0));
+    options.putAll(Map.of("GC_ENABLED", "true", "GC_SWEEP_INTERVAL", "1s"));
+
+    restartWith(Map.of(REGISTRY, before));
+
+    soon(
+        () ->
+            assertThat(node.get(node.metricsPort, "/metrics").body())
+                .containsPattern("\nassetmanager_sweeps_refused_total [1-9]"));
+    assertThat(manifest).exists();
+  }
+
+  @Test
+  void abortingAMoveThatAnotherClusterHasFinishedKeepsItsPointer() throws Exception {
+    Path next =
+        Files.writeString(
+            nothing().resolve("next.env"),
+            "UNKEY_ASSETMANAGERD_STORAGE_BACKEND=local\nUNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH="
+                + nothing());
+    options.put("NEXT_STORE_FILE", next.toString());
+    Files.delete(blob(asset("base.set"))); // keeps the move from finishing here
+    restartWith(Map.of());
+    String move =
+        ask("store.v1.StoreService/BeginMove", "{}", StoreStatus.newBuilder()).getMoveId();
+    Files.writeString(live(STORE).resolve(".notes/owner/000009-other"), "another cluster");
+    Files.writeString(live(STORE).resolve(".notes/owner/moved-" + move), "the target");
+    recover(", 'dryRun': true");
+
+    node.run("store", "abort");
+
+    assertThatThrownBy(() -> recover("")).hasMessageContaining("was moved to the target");
+  }
+
+  private void change(String verb, String vm, String fields) throws Exception {
+    var unused =
+        ask(
+            "vm.v1.VmService/" + verb + "Vm",
+            "{'name': '" + vm + "', " + fields + "}",
+            VmResponse.newBuilder());
+  }
+
+  private void failOverTo(Path replica) throws Exception {
+    restartWith(Map.of(REGISTRY, nothing(), STORE, replica));
+    recover(RELEASE);
+  }
+
+  /** Adds a later copy to the store while the node is stopped, so that it reads no partial file. */
+  private void deliver(Path copy) throws Exception {
+    stopNode();
+    copy(copy, live(STORE));
+    startNode();
+    recover("");
+  }
+}
