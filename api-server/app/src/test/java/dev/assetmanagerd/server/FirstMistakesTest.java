@@ -155,6 +155,7 @@ class FirstMistakesTest extends VmFixture {
     run(2, node, "vm create bad/name" + rest + "kernel");
     assertThat(run(2, node, "vm create twin3" + rest + "initrd")).contains("of type kernel");
     assertThat(run(4, node, "vm create twin3" + rest + "absent")).contains("--kernel: ");
+    run(4, node, "vm update absent --image nginx --empty data=16MiB --kernel kernel");
     run(2, node, "vm create twin3 --from vm:twin1 --kernel kernel");
     assertThat(run(node, "set list -o name")).isEqualTo(sets);
   }

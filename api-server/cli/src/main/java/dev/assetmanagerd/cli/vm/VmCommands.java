@@ -170,6 +170,9 @@ public final class VmCommands {
           "the options for kernels and disks need --image");
       if (image != null) {
         require(!image.isEmpty(), "--image: must not be empty");
+        if (imageOptions.areGiven()) {
+          var unused = get(client, name); // rejects a wrong name before a set is made
+        }
         request.setImage(
             imageOptions.setFor("--image", AssetNames.resolve(image, client, err()), client, true));
       }
