@@ -441,8 +441,10 @@ final class ContainerImageTest {
   void pageOnFirecrackerPrintsWhatItShowsAndAUsedJailIsRejected() throws Exception {
     Guide page = Guide.of("docs/operations/firecracker.md");
     String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
+    // The guest changes a page, and the user takes the diff twice before saving it.
+    String script = page.script().replaceFirst("(?m)^.*firecracker-vm save .* diff\n", "ip netns exec site curl -fs --noproxy '*' -o /dev/null 172.16.0.2\n$0$0");
 
-    String output = withFirecracker(page.script().replace("sudo rm ", secondStart + "sudo rm "));
+    String output = withFirecracker(script.replace("sudo rm ", secondStart + "sudo rm "));
 
     page.steps().forEach(step -> step.check(output));
     assertThat(output).contains("has been used").doesNotContain("killed");
