@@ -442,7 +442,11 @@ final class ContainerImageTest {
     Guide page = Guide.of("docs/operations/firecracker.md");
     String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
     // The guest changes a page, and the user takes the diff twice before saving it.
-    String script = page.script().replaceFirst("(?m)^.*firecracker-vm save .* diff\n", "ip netns exec site curl -fs --noproxy '*' -o /dev/null 172.16.0.2\n$0$0");
+    String script =
+        page.script()
+            .replaceFirst(
+                "(?m)^.*firecracker-vm save .* diff\n",
+                "ip netns exec site curl -fs --noproxy '*' -o /dev/null 172.16.0.2\n$0$0");
 
     String output = withFirecracker(script.replace("sudo rm ", secondStart + "sudo rm "));
 

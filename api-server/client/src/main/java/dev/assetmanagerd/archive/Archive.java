@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
 import java.util.zip.CheckedInputStream;
@@ -22,9 +23,10 @@ import java.util.zip.ZipFile;
  * The contents of a tar archive, a zip archive or a directory.
  *
  * @param files the regular files, by their {@linkplain #normalized normalized} paths
- * @param links the path that each link points to
+ * @param links finds the file that each link points to
  */
-public record Archive(Map<String, ByteSource> files, Map<String, String> links) {
+public record Archive(
+    Map<String, ByteSource> files, Map<String, Supplier<Optional<ByteSource>>> links) {
   /** Enough for blobs/sha256/DIGEST. */
   private static final int DIRECTORY_DEPTH = 3;
 
@@ -93,6 +95,7 @@ public record Archive(Map<String, ByteSource> files, Map<String, String> links) 
   /** Follows a link, because Docker stores equal layers once. */
   public Optional<ByteSource> find(String path) {
     String name = normalized(path);
-    return Optional.ofNullable(files.get(links.getOrDefault(name, name)));
+    var link = links.get(name);
+    return link == null ? Optional.ofNullable(files.get(name)) : link.get();
   }
 }

@@ -13,7 +13,9 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /** Finds the files of a tar archive on disk, without reading their contents. */
 public final class TarIndex {
@@ -26,7 +28,7 @@ public final class TarIndex {
   /** As with GNU tar, the last entry of a name counts. */
   public static Archive of(Path tar, Limits limits) throws IOException {
     Map<String, ByteSource> files = new TreeMap<>();
-    Map<String, String> links = new HashMap<>();
+    Map<String, Supplier<Optional<ByteSource>>> links = new HashMap<>();
     long[] holes = {0};
     var unused =
         scan(
@@ -42,7 +44,16 @@ public final class TarIndex {
                         .formatted(limits.indexEntries(), limits.extents(), limits.pathBytes()));
               }
               if (entry.type() == '1' || entry.type() == '2') {
-                links.put(entry.name(), entry.target());
+                String target = entry.target();
+                // A hard link keeps its bytes if a later entry replaces its target.
+                Optional<ByteSource> linked =
+                    Optional.ofNullable(entry.type() == '1' ? files.get(target) : null);
+                // GNU tar stores a file that is named twice as a link to itself.
+                if (!target.equals(entry.name())) {
+                  files.remove(entry.name());
+                  links.put(
+                      entry.name(), () -> linked.or(() -> Optional.ofNullable(files.get(target))));
+                }
               } else if (entry.type() == '0') {
                 links.remove(entry.name());
                 files.put(entry.name(), content);

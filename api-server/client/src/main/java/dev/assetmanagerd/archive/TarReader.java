@@ -116,7 +116,7 @@ public final class TarReader {
           throw new BadImageException("it is not a tar archive, or a header is damaged");
         }
         char type = block[156] == 0 || block[156] == '7' ? '0' : (char) block[156];
-        if ("xgLK".indexOf(type) < 0) {
+        if ("xXgLK".indexOf(type) < 0) {
           return header(block, type, extended);
         }
         extend(type, number(block, 124, 12), extended);
@@ -142,8 +142,8 @@ public final class TarReader {
     if (type == 'L' || type == 'K') {
       extended.put(type == 'L' ? "path" : "linkpath", text(bytes, 0, bytes.length));
     }
-    // Each record is "LENGTH KEY=VALUE\n".
-    String records = type == 'x' ? new String(bytes, ISO_8859_1) : "";
+    // Each record is "LENGTH KEY=VALUE\n". Solaris writes the type in upper case.
+    String records = type == 'x' || type == 'X' ? new String(bytes, ISO_8859_1) : "";
     StringJoiner extents = new StringJoiner(",");
     for (int at = 0; at < records.length(); ) {
       int space = records.indexOf(' ', at);

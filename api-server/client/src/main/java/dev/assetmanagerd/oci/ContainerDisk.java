@@ -82,7 +82,7 @@ public record ContainerDisk(
   private static List<ContainerDisk> filesAt(
       String path, SavedImage image, Platform platform, boolean alone) throws IOException {
     Map<String, ContainerDisk> files = new TreeMap<>();
-    for (Descriptor layer : image.layers(platform)) {
+    for (Descriptor layer : image.manifest(platform).checkedLayers()) {
       Map<String, ContainerDisk> added = new HashMap<>();
       try (InputStream raw = image.blob(layer.digest()).openStream();
           InputStream tar = Decompression.open(raw, /* longWindow= */ true)) {

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +57,8 @@ public record ImageLayout(Archive archive, String directory) {
 
     /** Docker shows docker.io/library/app:latest as app. */
     boolean isAbbreviatedAs(String wanted) {
-      return ("/" + name).endsWith("/" + wanted) || ("/" + name).endsWith("/" + wanted + ":latest");
+      return name.matches(
+          "(docker\\.io/(library/)?|localhost/)?" + Pattern.quote(wanted) + "(:latest)?");
     }
   }
 
@@ -125,11 +127,8 @@ public record ImageLayout(Archive archive, String directory) {
     List<Tag> tags = new ArrayList<>();
     byName.forEach(
         (name, named) -> {
-          boolean onePerPlatform =
-              named.stream().map(Descriptor::platform).filter(Objects::nonNull).distinct().count()
-                  == named.size();
           for (List<Descriptor> image :
-              Iterables.partition(named, onePerPlatform ? named.size() : 1)) {
+              Iterables.partition(named, isOnePerPlatform(named) ? named.size() : 1)) {
             tags.add(
                 new Tag(
                     name,
@@ -138,6 +137,18 @@ public record ImageLayout(Archive archive, String directory) {
           }
         });
     return tags;
+  }
+
+  /** Only Linux counts, because an image has an entry for each version of Windows. */
+  private static boolean isOnePerPlatform(List<Descriptor> entries) {
+    Set<Platform> seen = new HashSet<>();
+    for (Descriptor entry : entries) {
+      Platform platform = entry.platform();
+      if (platform == null || ("linux".equals(platform.os()) && !seen.add(platform))) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Leaves out signatures, attestations, and the parts of an index that is listed itself. */

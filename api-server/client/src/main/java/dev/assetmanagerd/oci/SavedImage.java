@@ -105,13 +105,22 @@ public record SavedImage(
     return (saved.isEmpty() ? index : Manifest.index(saved)).choose(platform);
   }
 
-  List<Descriptor> layers(Platform platform) throws IOException {
+  /** The actual platform of what is chosen for another, since an index need not name platforms. */
+  public Platform platformOfChoice(Platform wanted) throws IOException {
+    Manifest manifest = manifest(wanted);
+    return manifest.isContainerImage()
+        ? RegistryJson.parse(
+            verifiedBlob(Objects.requireNonNull(manifest.config()).digest()), Platform.class)
+        : wanted;
+  }
+
+  Manifest manifest(Platform platform) throws IOException {
     Manifest manifest = Manifest.index(entries);
     for (int depth = 0; depth <= Manifest.MAX_INDEXES && manifest.manifests() != null; depth++) {
       manifest =
           RegistryJson.parse(verifiedBlob(choose(manifest, platform).digest()), Manifest.class);
     }
-    return manifest.checkedLayers();
+    return manifest;
   }
 
   /**

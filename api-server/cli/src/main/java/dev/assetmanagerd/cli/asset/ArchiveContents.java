@@ -1,34 +1,53 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.common.collect.Iterables;
+import com.google.common.io.ByteSource;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.archive.Archive;
 import dev.assetmanagerd.archive.Choices;
+import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.oci.ImageLayout;
-import java.util.Comparator;
+import dev.assetmanagerd.packing.Decompression;
+import java.io.IOException;
+import java.io.InputStream;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
-/** Tells from the names of its files what there is to import in an archive. */
+/** Tells what there is to import in an archive. */
 record ArchiveContents(Archive archive) {
   private static final Pattern DISK =
       Pattern.compile(
           "(?i)(.*/)?(?!\\._)[^/]*\\.(raw|img|ext4|qcow2?|vmdk|vhdx?|vdi)(\\.(gz|xz|zst|bz2))?");
 
-  /** These are named like disks, but are not. */
+  /** These are named like disks, but rarely are. */
   private static final Pattern BOOT_FILE =
       Pattern.compile("(.*/)?(boot/.*|initr(d|amfs)[^/]*)\\.img(\\.\\w+)?");
 
   private static final Pattern LAYOUT_FILE = Pattern.compile("(.*/|)(oci-layout|manifest\\.json)");
-  private static final Pattern ROOT_FILE =
-      Pattern.compile(
-          "(|.*?/)(etc/(passwd|os-release)|(usr/)?(sbin/init|bin/sh|bin/busybox|lib/os-release))");
 
-  /** If only a root file system has a file of this name, returns the directory of that root. */
-  static Optional<String> rootOf(String name) {
-    return directoryOf(ROOT_FILE, name);
+  static boolean isNamedLikeADisk(String name) {
+    return DISK.matcher(name).matches() && !BOOT_FILE.matcher(name).matches();
+  }
+
+  /** A boot sector alone, such as GRUB's boot.img, is too short to count. */
+  static boolean isDisk(ByteSource file) {
+    byte[] head = head(file);
+    ImageContent content = ImageContent.of(head);
+    return content.isVirtualDisk() || (content.isDisk() && head.length == ImageContent.HEAD_BYTES);
+  }
+
+  private static byte[] head(ByteSource file) {
+    try (InputStream raw = file.openStream();
+        InputStream plain = Decompression.open(raw, /* longWindow= */ true)) {
+      return plain.readNBytes(ImageContent.HEAD_BYTES);
+    } catch (IOException e) {
+      return new byte[0]; // damage is reported if the file is imported
+    }
   }
 
   private static Optional<String> directoryOf(Pattern file, String name) {
@@ -40,17 +59,34 @@ record ArchiveContents(Archive archive) {
     return archive.files().keySet();
   }
 
+  ByteSource file(String name) {
+    return Objects.requireNonNull(archive.files().get(name));
+  }
+
+  private Optional<String> root() {
+    RootFinder finder = new RootFinder();
+    archive.files().forEach(finder::add);
+    archive.links().keySet().forEach(name -> finder.add(name, ByteSource.empty()));
+    return finder.root();
+  }
+
   List<String> disks() {
     return names().stream()
-        .filter(name -> DISK.matcher(name).matches() && !BOOT_FILE.matcher(name).matches())
+        .filter(
+            name -> isNamedLikeADisk(name) || (DISK.matcher(name).matches() && isDisk(file(name))))
         .toList();
   }
 
-  /** Appliances have a manifest.json too, so an archive with a disk is not a container image. */
+  /**
+   * Appliances have a manifest.json too, so an archive with a disk is not a container image. Nor is
+   * a root file system that has one among its files.
+   */
   Optional<ImageLayout> layout() {
+    Optional<String> root = root();
     List<String> directories =
         names().stream()
             .flatMap(name -> directoryOf(LAYOUT_FILE, name).stream())
+            .filter(directory -> root.filter(directory::startsWith).isEmpty())
             .distinct()
             .sorted()
             .toList();
@@ -66,20 +102,21 @@ record ArchiveContents(Archive archive) {
   }
 
   /** Returns the name of the only disk, or of the only file, which may be another archive. */
-  String onlyDisk() {
+  String onlyDisk(Consumer<String> warnings) throws IOException {
     if (names().size() == 1) {
       return names().iterator().next();
     }
-    Optional<String> root =
-        Stream.concat(names().stream(), archive.links().keySet().stream())
-            .flatMap(name -> rootOf(name).stream())
-            .min(Comparator.comparing(String::length));
+    Optional<String> root = root();
     List<String> disks =
         disks().stream().filter(name -> root.filter(name::startsWith).isEmpty()).toList();
     if (disks.isEmpty() && root.isPresent()) {
       throw ImportedFile.refused(
-          "a root file system must be at the top of a tar archive; unpack this one as root, and run "
+          "a root file system must be at the top of a tar archive; unpack this one as root (a tar archive with `--numeric-owner --xattrs-include='*'`), and run "
               + packingCommand("./" + root.get()));
+    }
+    String largest = largestOf(Iterables.concat(disks, names()));
+    if (disks.isEmpty() && DISK.matcher(largest).matches() && !largest.contains("boot/")) {
+      return largest; // an initrd with a checksum file, for example
     }
     if (disks.size() != 1) {
       throw ImportedFile.refused(
@@ -89,7 +126,33 @@ record ArchiveContents(Archive archive) {
                   : disks.size() + " disks")
               + choices());
     }
-    return disks.get(0);
+    String disk = disks.get(0);
+    if (!largest.equals(disk)) {
+      String doubt =
+          "only %s is named like a disk, but the archive has a larger file; pick one with %s"
+              .formatted(Choices.quoted(disk), Choices.of("--disk", List.of(largest, disk)));
+      AssetType type = ImageContent.of(head(file(disk))).type();
+      if ((type == AssetType.ASSET_TYPE_KERNEL || type == AssetType.ASSET_TYPE_INITRD)
+          && isDisk(file(largest))) {
+        throw ImportedFile.refused(doubt);
+      }
+      warnings.accept(doubt);
+    }
+    return disk;
+  }
+
+  /** Returns the first of the largest files, or the empty name. */
+  private String largestOf(Iterable<String> names) throws IOException {
+    String largest = "";
+    long largestBytes = -1;
+    for (String name : names) {
+      long bytes = file(name).size();
+      if (bytes > largestBytes) {
+        largest = name;
+        largestBytes = bytes;
+      }
+    }
+    return largest;
   }
 
   /** Completes an error with the options that pick a disk. */

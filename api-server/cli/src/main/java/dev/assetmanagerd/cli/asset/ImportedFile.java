@@ -29,12 +29,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipException;
@@ -249,13 +247,13 @@ final class ImportedFile implements Closeable {
 
   private void unpackTar() throws IOException {
     // A root file system may have too many files for an index.
-    Set<String> roots = new HashSet<>();
+    RootFinder finder = new RootFinder();
     boolean ended =
         TarIndex.scan(
             file,
             TarReader.Limits.COMMAND_LINE,
-            (entry, content) -> ArchiveContents.rootOf(entry.name()).ifPresent(roots::add));
-    if (roots.contains("") && wantedDisk.isEmpty()) {
+            (entry, content) -> finder.add(entry.name(), content));
+    if (finder.root().equals(Optional.of("")) && wantedDisk.isEmpty()) {
       if (!ended) {
         throw new BadImageException(NO_END_MARKER);
       }
@@ -298,8 +296,8 @@ final class ImportedFile implements Closeable {
       throw CallFailedException.invalid(
           "--disk", wantedDisk, "is not in the archive" + contents.choices());
     } else {
-      String disk = contents.onlyDisk();
-      extract(disk, Objects.requireNonNull(archive.files().get(disk)).openStream());
+      String disk = contents.onlyDisk(warnings::add);
+      extract(disk, contents.file(disk).openStream());
     }
   }
 
@@ -318,10 +316,26 @@ final class ImportedFile implements Closeable {
     containerDisk = disk.isPresent();
     container = disk.isEmpty();
     if (disk.isPresent()) {
+      checkPlatform(image.platformOfChoice(wanted), wanted);
       extract(disk.get().name(), disk.get().open());
     } else if (!leaderReadsIt) {
       rewrite(image::writeTo);
     }
+  }
+
+  /** The leader checks this for other images, but it gets only the disk of a containerDisk. */
+  private void checkPlatform(Platform offered, Platform wanted) {
+    if (offered.isMissing() || wanted.runs(offered)) {
+      return;
+    }
+    String problem =
+        "the image is made for %s, not for %s; %s"
+            .formatted(offered, wanted, wanted.adviceFor(offered));
+    if (!platform.isEmpty()) {
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION, "platform: " + Table.shown(problem));
+    }
+    warnings.add(problem);
   }
 
   private void extract(String name, InputStream bytes) throws IOException {

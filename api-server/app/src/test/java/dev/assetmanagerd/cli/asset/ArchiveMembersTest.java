@@ -1,0 +1,120 @@
+package dev.assetmanagerd.cli.asset;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.rootfs.TestShell;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Which member of an archive is imported. The source is "in", and the right disk is "wanted". */
+class ArchiveMembersTest {
+  @TempDir Path directory;
+
+  private void make(String script) throws Exception {
+    TestShell.run(
+        directory,
+        """
+        mke2fs -q wanted 256k && mke2fs -q other 512k && echo text >README && mkdir boot etc
+        image() {
+          [[ -d ${1%%:*} ]] || umoci init --layout ${1%%:*}
+          umoci new --image $1 && umoci insert --rootless --image $1 $2 /disk/d
+        }
+        """
+            + script);
+  }
+
+  /** Returns the warnings. */
+  @CanIgnoreReturnValue
+  private List<String> importWanted(String image, String disk, String platform) throws IOException {
+    try (ImportedFile file = new ImportedFile(directory, image, disk, platform)) {
+      file.fetch(directory.resolve("in").toString());
+      var unused = file.convert();
+      assertThat(file.path()).hasSameBinaryContentAs(directory.resolve("wanted"));
+      return file.warnings();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "cp wanted boot/system.img; tar -cf in boot README",
+        "cp wanted d.raw; cp README etc/os-release; tar -cf in etc d.raw",
+        "cp wanted d.raw; gzip <other >x; head -c 30 x >initrd.img; tar -cf in initrd.img d.raw",
+        "cp wanted d.raw; tar -cf in d.raw d.raw README",
+        "cp other d.raw; tar -cf in d.raw; ln -sf wanted d.raw; tar -rf in wanted d.raw",
+        "echo 070701 >wanted; gzip <wanted >initrd.img; tar -cf in initrd.img README"
+      })
+  void theOnlyDiskIsFound(String making) throws Exception {
+    make(making);
+
+    assertThat(importWanted("", "", "")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "cp wanted boot/system.img; cp other data.img; tar -cf in boot data.img | 2 disks",
+        "echo 070701 >pxe-initrd.img; tar -cf in pxe-initrd.img wanted | --disk wanted",
+        "cp README boot/initramfs-6.img; tar -cf in boot README | no file that is named like a disk",
+        "mkdir -p r/etc; touch r/etc/passwd; image r/app:1 other; tar -cf in r | a root file system must",
+        "mkdir -p r/bin; ln -s dash r/bin/sh; cp other r/d.img; tar -cf in r README | a root file system must"
+      })
+  void aMemberIsNotMistakenForTheWhole(String making, String words) throws Exception {
+    make(making);
+
+    assertThatThrownBy(() -> importWanted("", "", "")).hasMessageContaining(words);
+  }
+
+  @Test
+  void aLargerFileThatIsLeftOutIsNamed() throws Exception {
+    make("cp wanted seed.img; tar -cf in seed.img other");
+
+    assertThat(importWanted("", "", "")).singleElement().asString().contains("--disk other");
+  }
+
+  @Test
+  void aHardLinkKeepsItsBytesWhenItsTargetIsReplaced() throws Exception {
+    make("ln wanted d.raw; tar -cf in d.raw wanted; mv other d.raw; tar -rf in d.raw");
+
+    assertThat(importWanted("", "wanted", "")).isEmpty();
+  }
+
+  @Test
+  void aShortNameDoesNotPickTheImageOfAnotherRepository() throws Exception {
+    make("image in:docker.io/library/app:2 wanted; image in:example.com/other/app:latest other");
+
+    assertThat(importWanted("app:2", "", "")).isEmpty();
+    assertThatThrownBy(() -> importWanted("app", "", "")).hasMessageContaining("no image named");
+  }
+
+  @Test
+  void thePlatformOfAContainerDiskIsChecked() throws Exception {
+    make("image in:1 wanted; umoci config --image in:1 --architecture s390x");
+
+    assertThat(importWanted("", "", "s390x")).isEmpty();
+    assertThat(importWanted("", "", "")).singleElement().asString().contains("linux/s390x");
+    assertThatThrownBy(() -> importWanted("", "", "amd64")).hasMessageContaining("linux/s390x");
+  }
+
+  @Test
+  void versionsOfWindowsAreNotFurtherImages() throws Exception {
+    make(
+        """
+        image in:1 wanted; umoci config --image in:1 --architecture amd64
+        jq '.manifests |= [.[0] | .platform = {os: "linux", architecture: "amd64"}
+          | ., (.platform.os = "windows" | .digest = "sha256:" + ("0", "1") * 64)]' in/index.json >index
+        mv index in/index.json
+        """);
+
+    assertThat(importWanted("", "", "amd64")).isEmpty();
+  }
+}
