@@ -1,11 +1,14 @@
 package dev.assetmanagerd.recovery;
 
+import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Maps;
+import com.google.common.util.concurrent.UncheckedExecutionException;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
@@ -16,7 +19,9 @@ import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -29,8 +34,8 @@ final class SaveFiles {
   private final StorageBackend backend;
 
   /** By location. Many VMs share the files of their image. */
-  private final Map<String, Boolean> present =
-      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).<String, Boolean>build().asMap();
+  private final Cache<String, Boolean> present =
+      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
 
   SaveFiles(RegistryAccess registry, BlobReader blobs, StorageBackend backend) {
     this.registry = registry;
@@ -97,14 +102,15 @@ final class SaveFiles {
   }
 
   private boolean isPresent(Asset asset) throws IOException {
-    Boolean found = present.get(asset.getLocation());
-    if (found == null) {
-      found =
-          blobs.has(asset.getLocation(), asset.getSizeBytes())
-              && (!wasDamaged(asset) || hasRightBytes(asset));
-      present.put(asset.getLocation(), found);
+    try {
+      return present.get(
+          asset.getLocation(),
+          () ->
+              blobs.has(asset.getLocation(), asset.getSizeBytes())
+                  && (!wasDamaged(asset) || hasRightBytes(asset)));
+    } catch (ExecutionException | UncheckedExecutionException e) {
+      throw Await.asIoOrThrow(Objects.requireNonNull(e.getCause()));
     }
-    return found;
   }
 
   private boolean wasDamaged(Asset asset) {
