@@ -42,7 +42,7 @@ record DiffRules(VmHistory history, Findings findings) {
     Diff stale = record.getStaleFilesMap().get(file.source().stamp().getIdentity());
     if (stale != null && covers(file, stale)) {
       throw rejected(
-          "files: the diff in %s still has pages from before the VM's last save, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff",
+          "files: the diff in %s still has pages of an older snapshot, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff",
           file.source().name());
     }
     List<String> bases = bases(file);

@@ -80,9 +80,7 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     SaveInput input = history.input();
     // In a directory that the caller has filled, the times show only the order of copying.
     if (!input.record().hasPrepared()
-        || input.vmmFiles().stream().noneMatch(file -> file.isNewTo(input.record()))) {
-      return;
-    }
+        || input.vmmFiles().stream().allMatch(file -> history.isAsPrepared(file.source().name(), file.source()))) { return; }
     long snapshotNanos =
         input.vmmFiles().stream()
             .mapToLong(file -> file.source().modifiedNanos())
@@ -92,7 +90,7 @@ record PointInTimeRules(VmHistory history, Findings findings) {
       long laterNanos = disk.source().modifiedNanos() - snapshotNanos;
       if (laterNanos <= 0
           || history.isAsPrepared(disk.name(), disk.source())
-          || NewDisks.isAuxiliary(disk.name())) {
+          || disk.isUnchangedSince(input.record().getPublishedMap()) || NewDisks.isAuxiliary(disk.name())) {
         continue;
       }
       if (history.isFirecracker() && history.request().isByOwner()) {
