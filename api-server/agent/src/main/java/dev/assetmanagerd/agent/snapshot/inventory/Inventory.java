@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import com.google.common.collect.ImmutableSortedMap;
 import com.google.common.collect.Maps;
-import com.google.common.collect.Sets;
+
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
@@ -26,13 +26,13 @@ import java.util.stream.Stream;
  * Only {@link #read} does I/O.
  *
  * @param files the regular files, by name
- * @param linksAndDevices the names of symbolic links and block devices
+ * @param indirectDisks the symbolic links, block devices and subdirectories that may be or hold a disk
  * @param complete false if the directory has more entries than are listed
  */
 public record Inventory(
     DirectoryRecord record,
     ImmutableSortedMap<String, FileFacts> files,
-    Set<String> linksAndDevices,
+    Set<String> indirectDisks,
     boolean complete) {
 
   /**
@@ -47,24 +47,28 @@ public record Inventory(
     record.getLast().getVariant().getFilesList().forEach(file -> names.add(file.getName()));
     named.stream().limit(Manifests.MAX_FILES).map(SaveRequest::sourceOf).forEach(names::add);
     ImmutableSortedMap.Builder<String, FileFacts> files = ImmutableSortedMap.naturalOrder();
-    Set<String> linksAndDevices = new HashSet<>();
+    Set<String> indirectDisks = new HashSet<>();
     for (String name : names) {
       Optional<VmFile> file = directory.find(name);
       if (file.isPresent()) {
         files.put(name, FileFacts.read(directory, name, file.get()));
-      } else if (listed.contains(name) && directory.isLinkOrBlockDevice(name)) {
-        linksAndDevices.add(name);
+      } else if (listed.contains(name) && mayLeadToDisk(directory, name)) {
+        indirectDisks.add(name);
       }
     }
     return new Inventory(
         record,
         files.buildOrThrow(),
-        Set.copyOf(linksAndDevices),
+        Set.copyOf(indirectDisks),
         listed.size() < VmFiles.MAX_LISTED);
   }
 
-  Inventory withRecord(DirectoryRecord other) {
-    return new Inventory(other, files, linksAndDevices, complete);
+  private static boolean mayLeadToDisk(VmFiles directory, String name) throws IOException {
+ return directory.isLinkOrBlockDevice(name) ? NewDisks.mayBeDisk(name) : directory.namesIn(name).stream().anyMatch(inner -> NewDisks.hasDiskEnding(inner) && NewDisks.mayBeDisk(inner));
+}
+
+Inventory withRecord(DirectoryRecord other) {
+    return new Inventory(other, files, indirectDisks, complete);
   }
 
   public Optional<FileFacts> find(String name) {
@@ -103,7 +107,7 @@ public record Inventory(
 
   /** All that may be a disk, and that no prepare has placed. */
   Set<String> possibleDisks() {
-    Set<String> names = new TreeSet<>(Sets.filter(linksAndDevices, NewDisks::mayBeDisk));
+    Set<String> names = new TreeSet<>(indirectDisks);
     unrecorded().filter(NewDisks::mayBeDisk).forEach(file -> names.add(file.name()));
     names.removeAll(record.getPlacedMap().keySet());
     return names;

@@ -41,8 +41,7 @@ public final class NewDisks {
     if (file.sizeBytes() == 0 || file.is(Trait.QEMU_STATE)) {
       return false;
     }
-    if (role == FileRole.BOOT) {
-      return file.is(Trait.DISK_IMAGE);
+    if (role == FileRole.BOOT) { return file.is(Trait.DISK_IMAGE) || mayBeDisk(file.name());
     }
     boolean wholeSectors = file.sizeBytes() >= MIN_BYTES && file.sizeBytes() % SECTOR_BYTES == 0;
     return looksLikeDisk(file)
@@ -54,8 +53,8 @@ public final class NewDisks {
   /** The same for a file of which only the name is known. */
   static boolean mayBeDisk(String name) {
     return switch (FileRole.of(name, true)) {
-      case BOOT -> false;
-      case MEMORY, STATE -> DISK_ENDING.matcher(name).find();
+      case BOOT -> hasDiskEnding(name) && !name.endsWith(".img"); // unlike "initrd.img"
+case MEMORY, STATE -> hasDiskEnding(name);
       case DISK, UNKNOWN -> !isAuxiliary(name);
     };
   }
@@ -66,8 +65,9 @@ public final class NewDisks {
   }
 
   private static boolean looksLikeDisk(FileFacts file) {
-    return file.is(Trait.DISK_IMAGE) || DISK_ENDING.matcher(file.name()).find();
-  }
+    return file.is(Trait.DISK_IMAGE) || hasDiskEnding(file.name()); }
+
+static boolean hasDiskEnding(String name) { return DISK_ENDING.matcher(name).find(); }
 
   /** Such as "state.img". */
   private static boolean isAmbiguous(String name) {

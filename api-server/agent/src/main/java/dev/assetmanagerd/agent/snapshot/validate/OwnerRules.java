@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot.validate;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
@@ -27,7 +28,7 @@ final class OwnerRules {
     warnOfLeftOutDisks(input, findings);
     input.inventory().files().values().forEach(file -> checkNotLost(file, input));
     input.files().forEach(file -> check(file, input.record()));
-    if (input.vmmFiles().isEmpty()) {
+    if (input.vmmFiles().isEmpty()) { warnIfOnlyMemoryIsDropped(input, findings);
       for (String name : input.inventory().unsavedStates()) {
         if (!input.isSource(name)
             && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
@@ -64,7 +65,15 @@ final class OwnerRules {
     }
   }
 
-  private static void checkDeclaredDisk(SaveFile disk, Inventory inventory) {
+  /** The caller may only have meant to release a paused VM that it has saved already. */
+private static void warnIfOnlyMemoryIsDropped(SaveInput input, Findings findings) {
+ KnownSet last = input.record().getLast();
+ if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty() && input.files().stream().noneMatch(disk -> disk.isNewTo(input.record()))) {
+  findings.warn(quoting("no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"", last.getId()));
+ }
+}
+
+private static void checkDeclaredDisk(SaveFile disk, Inventory inventory) {
     if (disk.requested().getDisk() && inventory.vmmFiles().contains(disk.name())) {
       throw ApiErrors.invalid(
           "files",
@@ -78,8 +87,8 @@ final class OwnerRules {
       if (!input.request().mentions(name)) {
         findings.warn(
             quoting(
-                input.inventory().linksAndDevices().contains(name)
-                    ? "%s is not saved, because it is a symbolic link or a device. If it is a disk of the VM, put the file itself there; otherwise name it in omit (--omit)"
+                input.inventory().indirectDisks().contains(name)
+                    ? "%s is not saved, because it is a symbolic link, a device or a subdirectory. If it leads to a disk of the VM, put that file directly into the VM's directory; otherwise name it in omit (--omit)"
                     : "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)",
                 name));
       }
