@@ -1,5 +1,9 @@
 package dev.assetmanagerd.agent.vm;
 
+import java.nio.file.Path;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
 import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
@@ -78,8 +82,7 @@ final class VmPlacement {
         host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
     prepare.setMonitor(
         Stream.of(
-                request.getMonitor(),
-                claim.getOptions().getMonitor(),
+                request.getMonitor(), repeated ? claim.getDirectory().getMonitor() : "", claim.getOptions().getMonitor(),
                 claim.getDirectory().getMonitor())
             .filter(text -> !text.isEmpty())
             .findFirst()
@@ -104,7 +107,13 @@ final class VmPlacement {
       host.unanswered().remember(key, placed);
       Answers.checkAwaited(); // a free VM stays free
     }
-    KnownSet set = record.getPrepared();
+    if (repeated) {
+ // The first call may have added disks that this one does not mention.
+ for (String name : host.directories().stamps(record.getPath(), record.getPlacedMap().keySet()).keySet()) {
+  response.putFilePaths(name, Path.of(request.getTargetPath(), name).toString());
+ }
+}
+KnownSet set = record.getPrepared();
     response
         .setSaveId(id)
         .setAction(
@@ -125,15 +134,29 @@ final class VmPlacement {
       return earlier.get();
     }
     if (!repeated) {
-      host.directories().clear(request.getTargetPath(), request.getName());
+      host.directories().requireClearable(request.getTargetPath(), request.getName());
     }
     return host.preparation()
         .prepare(
             scope,
             key.request(),
             vm -> new AssetSource.Newest(key.saveId(), source),
-            /* finishes= */ !repeated);
-  }
+            repeated ? Optional.empty() : Optional.of(this::clearTarget)); }
+
+/** Runs only when the save has proved readable. Until then, the old files may be its last copy. */
+private void clearTarget() {
+ try { host.directories().clear(request.getTargetPath(), request.getName());
+ } catch (PlacementException e) { throw VmDirectory.refused("target_path", e);
+ } catch (IOException e) { throw ApiErrors.unavailable("target_path: cannot remove the files of the last run: " + FileText.describe(e)); }
+}
+
+/** A prepare of another save must not replace the originals of one that was damaged. */
+private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
+ String token = target.getLast().getPublication();
+ if (!token.equals(claim.getLastSave()) && host.assets().journal().find(token).filter(save -> save.getDamaged() && !save.hasDurable()).isPresent()) {
+  throw ApiErrors.failedPrecondition("target_path: has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\"".formatted(ApiErrors.quoted(target.getLast().getId())));
+ }
+}
 
   /**
    * Returns whether the owner repeats its prepare. A VM moves only after a release, or when its
@@ -147,7 +170,7 @@ final class VmPlacement {
             : Optional.empty();
     if (owner.isEmpty()) {
       target.ifPresent(
-          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
+          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName())); target.ifPresent(record -> requireNoLastCopy(record, claim));
 
       if (Ownership.isHeld(claim)) {
         response.addWarnings(

@@ -44,7 +44,7 @@ final class AssetPlacer {
   private static final Logger log = LoggerFactory.getLogger(AssetPlacer.class);
 
   /**
-   * @param finishes whether the work on this host continues if the caller gives up
+   * @param vacate removes the files of an earlier run; empty if a VM may be using the directory
    * @param confirm runs before the files get their names, and throws to prevent that
    */
   record Call(
@@ -53,11 +53,13 @@ final class AssetPlacer {
       PrepareAssetsRequest request,
       VmDirectory directory,
       Deadline fetchDeadline,
-      boolean finishes,
+      Optional<Runnable> vacate,
       Runnable confirm) {
     Call confirmedBy(Runnable step) {
-      return new Call(scope, source, request, directory, fetchDeadline, finishes, step);
-    }
+      return new Call(scope, source, request, directory, fetchDeadline, vacate, step); }
+
+/** Whether the work on this host continues if the caller gives up. */
+boolean finishes() { return vacate.isPresent(); }
   }
 
   private final AssetSource cluster;
@@ -172,8 +174,8 @@ final class AssetPlacer {
         }
       }
       Answers.checkAwaited();
-      try {
-        guest.warnings.addAll(placeItems(call, layout, items, awaited));
+      call.vacate().ifPresent(Runnable::run);
+try { guest.warnings.addAll(placeItems(call, layout, items, awaited));
       } catch (StatusRuntimeException e) {
         if (leased
             && ApiErrors.isDataLoss(e)

@@ -2,6 +2,7 @@ package dev.assetmanagerd.host.prepare;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.function.Function;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
@@ -100,7 +101,7 @@ final class Layout {
       List<Found> found,
       PrepareOptions options,
       HostFacts host,
-      AssetSource source) {
+      Function<Asset, Optional<Map.Entry<String, Variant>>> placedWhilePending) {
     this.found = found;
     this.hasDisks = request.getDisksCount() > 0 || request.hasSettings();
     for (int i = 0; i < found.size(); i++) {
@@ -123,7 +124,7 @@ final class Layout {
         addSet(
             named,
             named.content().variant(host, request.getMonitor()),
-            source.placedWhilePending(Path.of(request.getTargetPath()), asset));
+            placedWhilePending.apply(asset));
       }
     }
     request.getDisksList().forEach(this::addDisk);

@@ -133,22 +133,21 @@ public final class Preparation {
    */
   public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
-    return prepare(scope, request, vm -> cluster.newest(scope, vm), /* finishes= */ false);
+    return prepare(scope, request, vm -> cluster.newest(scope, vm), Optional.empty());
   }
 
   /**
    * The same, for a caller that knows what vm:NAME stands for.
    *
-   * @param finishes whether files whose bytes have reached this host are placed even if the call
-   *     ends. No VM may be using the directory then
+   * @param vacate is present if no VM uses the directory, and removes the files of an earlier run. It runs once all bytes have reached this host, perhaps repeatedly. The files are then placed even if the call ends
    */
   public PrepareAssetsResponse prepare(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, boolean finishes)
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, Optional<Runnable> vacate)
       throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
     try {
-      PrepareAssetsResponse response = prepared(scope, request, vms, finishes);
+      PrepareAssetsResponse response = prepared(scope, request, vms, vacate);
       done = true;
       return response;
     } finally {
@@ -161,7 +160,7 @@ public final class Preparation {
   }
 
   private PrepareAssetsResponse prepared(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, boolean finishes)
+      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, Optional<Runnable> vacate)
       throws IOException {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
@@ -170,7 +169,7 @@ public final class Preparation {
     Map<String, Newest> newest = Maps.toMap(names, vms::apply);
     while (true) {
       try {
-        return prepared(scope, request, directory, newest, finishes);
+        return prepared(scope, request, directory, newest, vacate);
       } catch (StatusRuntimeException e) {
         // A new pause may have replaced the snapshot meanwhile.
         boolean mayBeGone =
@@ -194,8 +193,7 @@ public final class Preparation {
       CallScope scope,
       PrepareAssetsRequest request,
       VmDirectory directory,
-      Map<String, Newest> newest,
-      boolean finishes)
+      Map<String, Newest> newest, Optional<Runnable> vacate)
       throws IOException {
     Map<String, String> ids = Maps.transformValues(newest, Newest::id);
     AssetSource source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
@@ -210,7 +208,7 @@ public final class Preparation {
                         .toList())
                 .build();
     Call call =
-        new Call(scope, source, byId, directory, fetchDeadline(finishes), finishes, () -> {});
+        new Call(scope, source, byId, directory, fetchDeadline(vacate.isPresent()), vacate, () -> {});
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
     PrepareAssetsResponse response =
@@ -301,7 +299,7 @@ public final class Preparation {
   }
 
   private Layout layout(Call call, List<Found> found) {
-    return new Layout(call.request(), call.scope().prepare(), found, options, host, cluster);
+    return new Layout(call.request(), call.scope().prepare(), found, options, host, set -> call.vacate().isPresent() ? Optional.empty() : cluster.placedWhilePending(call.directory().path(), set));
   }
 
   /** Opens a VM's directory for a caller on this host, to read its files. */

@@ -114,15 +114,28 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     }
   }
 
-  /**
-   * Removes the files of an earlier run of this VM, if all of them are saved. Two VMs of one set
-   * must not take each other's disks, so it refuses any other used directory.
-   */
-  public void clear(String path, String vm) throws IOException {
-    try (VmFiles directory = placement.open(Path.of(path))) {
-      List<String> occupants = occupants(directory);
+/** Throws if {@link #clear} would, and changes nothing. */
+public void requireClearable(String path, String vm) throws IOException {
+ try (VmFiles directory = placement.open(Path.of(path))) { var unused = filesOfEarlierRun(directory, path, vm);
+ } catch (NoSuchFileException e) {
+  // The directory is new.
+ }
+}
+
+/** Removes the files of an earlier run of this VM, or throws unless all of them are saved. */
+public void clear(String path, String vm) throws IOException {
+ try (VmFiles directory = placement.open(Path.of(path))) {
+  for (String name : filesOfEarlierRun(directory, path, vm)) { directory.delete(name); }
+ } catch (NoSuchFileException e) {
+  // The directory is new.
+ }
+}
+
+/** Two VMs of one set must not take each other's disks, so any other used directory is rejected. */
+private List<String> filesOfEarlierRun(VmFiles directory, String path, String vm) throws IOException {
+List<String> occupants = occupants(directory);
       if (occupants.isEmpty()) {
-        return;
+        return List.of();
       }
       DirectoryRecord record =
           records
@@ -140,17 +153,8 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
             "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
             path, unsaved.get(0));
       }
-      for (String name : directory.names()) {
-        if (name.equals(SettingsFile.NAME)
-            || record.containsPlaced(name)
-            || inventory.isSaved(name)) {
-          directory.delete(name);
-        }
-      }
-    } catch (NoSuchFileException e) {
-      // The directory is new.
-    }
-  }
+      return directory.names().stream().filter(name -> name.equals(SettingsFile.NAME) || record.containsPlaced(name) || inventory.isSaved(name)).toList();
+}
 
   private static List<String> occupants(VmFiles directory) throws IOException {
     return directory.find(Manifests.FILE_NAME).isPresent()
