@@ -99,39 +99,45 @@ class VmsTest extends VmFixture {
   }
 
   @Test
-void directoryKeepsTheOriginalsOfADamagedSave() throws Exception {
- TestAgent agent = agent("rot");
- createVm(agent, "rot", "");
- begin(agent, "rot", "one");
- cutOff(agent);
- pause(agent, "one", "only copy");
- String id = ok(call(agent, "Save", "rot", PAUSED + RELEASE)).get("saveId").getAsString();
- for (var copy : DurableFiles.list(agent.directory.resolve("cache/pending/" + id), "*.{plain,pack*}")) { Files.delete(copy); }
- assertThat(prepareVm(agent.start(), "rot", "one", "").body()).contains("data_loss");
+  void directoryKeepsTheOriginalsOfADamagedSave() throws Exception {
+    TestAgent agent = agent("rot");
+    createVm(agent, "rot", "");
+    begin(agent, "rot", "one");
+    cutOff(agent);
+    pause(agent, "one", "only copy");
+    String id = ok(call(agent, "Save", "rot", PAUSED + RELEASE)).get("saveId").getAsString();
+    for (var copy :
+        DurableFiles.list(agent.directory.resolve("cache/pending/" + id), "*.{plain,pack*}")) {
+      Files.delete(copy);
+    }
+    assertThat(prepareVm(agent.start(), "rot", "one", "").body()).contains("data_loss");
 
- network.heal();
- soon(() -> assertThat(call(agent, "Await", "rot", "").body()).contains("data_loss"));
- ok(sets(agent.api, "DiscardSnapshot", "{'id': '" + id + "'}"));
- soon(() -> assertThat(prepareVm(agent, "rot", "one", "").body()).contains("only intact files"));
- ok(call(agent, "Create", "intact", ", 'directory': '" + vm(agent, "one") + "'"));
- save(agent, "intact", PAUSED + RELEASE);
- assertThat(begin(agent, "intact", "two")).isEqualTo("resume only copy");
-}
+    network.heal();
+    soon(() -> assertThat(call(agent, "Await", "rot", "").body()).contains("data_loss"));
+    ok(sets(agent.api, "DiscardSnapshot", "{'id': '" + id + "'}"));
+    soon(() -> assertThat(prepareVm(agent, "rot", "one", "").body()).contains("only intact files"));
+    ok(call(agent, "Create", "intact", ", 'directory': '" + vm(agent, "one") + "'"));
+    save(agent, "intact", PAUSED + RELEASE);
+    assertThat(begin(agent, "intact", "two")).isEqualTo("resume only copy");
+  }
 
-@Test
-void repeatedPrepareKeepsTheMonitorAndListsTheAddedDisks() throws Exception {
- assumeThat(Ext4Writer.problem()).isEmpty();
- TestAgent agent = agent("twice");
- createVm(agent, "twice", ", 'monitor': 'firecracker 1'");
- String volume = ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]";
- JsonObject first = ok(prepareVm(agent, "twice", "one", ", 'monitor': 'firecracker 2'" + volume));
- assertThat(ok(prepareVm(agent, "twice", "one", "")).get("filePaths")).isEqualTo(first.get("filePaths"));
- pause(agent, "one", "1");
- save(agent, "twice", PAUSED);
- assertThat(get(agent, "twice").get("head").toString()).contains("firecracker 2");
-}
+  @Test
+  void repeatedPrepareKeepsTheMonitorAndListsTheAddedDisks() throws Exception {
+    assumeThat(Ext4Writer.problem()).isEmpty();
+    TestAgent agent = agent("twice");
+    createVm(agent, "twice", ", 'monitor': 'firecracker 1'");
+    String volume = ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]";
+    JsonObject first =
+        ok(prepareVm(agent, "twice", "one", ", 'monitor': 'firecracker 2'" + volume));
+    assertThat(ok(prepareVm(agent, "twice", "one", "")).get("filePaths"))
+        .isEqualTo(first.get("filePaths"));
+    pause(agent, "one", "1");
+    save(agent, "twice", PAUSED);
+    assertThat(get(agent, "twice").get("head").toString()).contains("firecracker 2");
+  }
 
-@Test void restoreAndForkLoseNothing() throws Exception {
+  @Test
+  void restoreAndForkLoseNothing() throws Exception {
     TestAgent agent = agent("back");
     createVm(agent, "back", ", 'keep': 1");
     begin(agent, "back", "one");

@@ -69,16 +69,19 @@ public final class VmFiles implements AutoCloseable {
   }
 
   /** Lists the directory. Its VM can create any number of files, so this has a limit. */
-  public List<String> names() throws IOException { return list(directory); }
+  public List<String> names() throws IOException {
+    return list(directory);
+  }
 
-/** Lists a subdirectory. Anything else has no entries, not even a link to a directory. */
-public List<String> namesIn(String name) throws IOException {
- try (HeldPath entry = HeldPath.ofAny(directory.path().resolve(name), directory.name().resolve(name))) {
-  return entry != null && entry.inode().isDirectory() ? list(entry) : List.of();
- }
-}
+  /** Lists a subdirectory. Anything else has no entries, not even a link to a directory. */
+  public List<String> namesIn(String name) throws IOException {
+    try (HeldPath entry =
+        HeldPath.ofAny(directory.path().resolve(name), directory.name().resolve(name))) {
+      return entry != null && entry.inode().isDirectory() ? list(entry) : List.of();
+    }
+  }
 
-private static List<String> list(HeldPath directory) throws IOException {
+  private static List<String> list(HeldPath directory) throws IOException {
     try (Stream<Path> files = Files.list(directory.path())) {
       return files
           .limit(MAX_LISTED)

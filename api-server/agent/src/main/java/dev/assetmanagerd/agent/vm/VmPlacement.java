@@ -1,9 +1,5 @@
 package dev.assetmanagerd.agent.vm;
 
-import java.nio.file.Path;
-import dev.assetmanagerd.text.FileText;
-import dev.assetmanagerd.host.prepare.VmDirectory;
-import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
 import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
@@ -18,12 +14,16 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -82,7 +82,9 @@ final class VmPlacement {
         host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
     prepare.setMonitor(
         Stream.of(
-                request.getMonitor(), repeated ? claim.getDirectory().getMonitor() : "", claim.getOptions().getMonitor(),
+                request.getMonitor(),
+                repeated ? claim.getDirectory().getMonitor() : "",
+                claim.getOptions().getMonitor(),
                 claim.getDirectory().getMonitor())
             .filter(text -> !text.isEmpty())
             .findFirst()
@@ -108,12 +110,13 @@ final class VmPlacement {
       Answers.checkAwaited(); // a free VM stays free
     }
     if (repeated) {
- // The first call may have added disks that this one does not mention.
- for (String name : host.directories().stamps(record.getPath(), record.getPlacedMap().keySet()).keySet()) {
-  response.putFilePaths(name, Path.of(request.getTargetPath(), name).toString());
- }
-}
-KnownSet set = record.getPrepared();
+      // The first call may have added disks that this one does not mention.
+      for (String name :
+          host.directories().stamps(record.getPath(), record.getPlacedMap().keySet()).keySet()) {
+        response.putFilePaths(name, Path.of(request.getTargetPath(), name).toString());
+      }
+    }
+    KnownSet set = record.getPrepared();
     response
         .setSaveId(id)
         .setAction(
@@ -141,22 +144,37 @@ KnownSet set = record.getPrepared();
             scope,
             key.request(),
             vm -> new AssetSource.Newest(key.saveId(), source),
-            repeated ? Optional.empty() : Optional.of(this::clearTarget)); }
+            repeated ? Optional.empty() : Optional.of(this::clearTarget));
+  }
 
-/** Runs only when the save has proved readable. Until then, the old files may be its last copy. */
-private void clearTarget() {
- try { host.directories().clear(request.getTargetPath(), request.getName());
- } catch (PlacementException e) { throw VmDirectory.refused("target_path", e);
- } catch (IOException e) { throw ApiErrors.unavailable("target_path: cannot remove the files of the last run: " + FileText.describe(e)); }
-}
+  /**
+   * Runs only when the save has proved readable. Until then, the old files may be its last copy.
+   */
+  private void clearTarget() {
+    try {
+      host.directories().clear(request.getTargetPath(), request.getName());
+    } catch (PlacementException e) {
+      throw VmDirectory.refused("target_path", e);
+    } catch (IOException e) {
+      throw ApiErrors.unavailable(
+          "target_path: cannot remove the files of the last run: " + FileText.describe(e));
+    }
+  }
 
-/** A prepare of another save must not replace the originals of one that was damaged. */
-private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
- String token = target.getLast().getPublication();
- if (!token.equals(claim.getLastSave()) && host.assets().journal().find(token).filter(save -> save.getDamaged() && !save.hasDurable()).isPresent()) {
-  throw ApiErrors.failedPrecondition("target_path: has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\"".formatted(ApiErrors.quoted(target.getLast().getId())));
- }
-}
+  /** A prepare of another save must not replace the originals of one that was damaged. */
+  private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
+    String token = target.getLast().getPublication();
+    if (!token.equals(claim.getLastSave())
+        && host.assets()
+            .journal()
+            .find(token)
+            .filter(save -> save.getDamaged() && !save.hasDurable())
+            .isPresent()) {
+      throw ApiErrors.failedPrecondition(
+          "target_path: has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\""
+              .formatted(ApiErrors.quoted(target.getLast().getId())));
+    }
+  }
 
   /**
    * Returns whether the owner repeats its prepare. A VM moves only after a release, or when its
@@ -170,7 +188,8 @@ private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
             : Optional.empty();
     if (owner.isEmpty()) {
       target.ifPresent(
-          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName())); target.ifPresent(record -> requireNoLastCopy(record, claim));
+          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
+      target.ifPresent(record -> requireNoLastCopy(record, claim));
 
       if (Ownership.isHeld(claim)) {
         response.addWarnings(

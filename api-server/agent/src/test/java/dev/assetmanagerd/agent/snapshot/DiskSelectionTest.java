@@ -29,7 +29,8 @@ class DiskSelectionTest extends SaveFixture {
   void saveHasTheDisksTheSettingsAndTheSharedFiles() throws IOException {
     write(SettingsFile.NAME, "settings");
     write("disk.log", "x".repeat(64 << 10));
-    write("initrd.img", "not a disk"); Files.createFile(Files.createDirectory(vm.resolve("dev")).resolve("kvm"));
+    write("initrd.img", "not a disk");
+    Files.createFile(Files.createDirectory(vm.resolve("dev")).resolve("kvm"));
     pauseFull();
     Publication save = save(paused().setCheckpoint("before"));
     assertThat(names(save))
@@ -95,7 +96,8 @@ class DiskSelectionTest extends SaveFixture {
     pauseInto("guest.raw", 'a', 0);
     assertThat(names(save(paused("guest.raw", false)))).doesNotContain("guest.raw");
     assertThatThrownBy(() -> save(stopped().addFiles(file("state").setDisk(true))))
-        .hasMessageContaining("another name"); write("disk", "shut down");
+        .hasMessageContaining("another name");
+    write("disk", "shut down");
     Publication save = save(stopped());
     assertThat(names(save)).containsExactly("disk", "vmlinux");
     assertThat(warnings(save)).isEmpty();
@@ -105,7 +107,9 @@ class DiskSelectionTest extends SaveFixture {
   @CsvSource({
     "hard link, data.ext4",
     "symbolic link, data",
-    "symbolic link, kernel-src.ext4", "subdirectory, drives", "copy, blob",
+    "symbolic link, kernel-src.ext4",
+    "subdirectory, drives",
+    "copy, blob",
     "copy, ram.img",
     "copy, state.img"
   })
@@ -115,8 +119,9 @@ class DiskSelectionTest extends SaveFixture {
     switch (how) {
       case "hard link" -> Files.createLink(vm.resolve(name), volume);
       case "symbolic link" -> Files.createSymbolicLink(vm.resolve(name), volume);
-      case "subdirectory" -> Files.copy(volume, Files.createDirectory(vm.resolve(name)).resolve("data.ext4"));
-default -> Files.copy(volume, vm.resolve(name));
+      case "subdirectory" ->
+          Files.copy(volume, Files.createDirectory(vm.resolve(name)).resolve("data.ext4"));
+      default -> Files.copy(volume, vm.resolve(name));
     }
     Publication save = save(stopped());
     assertThat(names(save)).doesNotContain(name);
@@ -175,21 +180,31 @@ default -> Files.copy(volume, vm.resolve(name));
   }
 
   @ParameterizedTest
-@CsvSource({"mem-store.xfs, false", "mem-store.xfs, true", "app-state.raw, false", "app-state.raw, true"})
-void namedDiskIsNotTakenForMemoryOrState(String name, boolean withMemory) throws IOException {
- write(name, "XFSB" + pages("d"));
- if (withMemory) { pauseFull(); }
- resume(save((withMemory ? paused() : stopped()).addFiles(file(name))));
- assertThat(names(save(stopped()))).contains(name);
-}
+  @CsvSource({
+    "mem-store.xfs, false",
+    "mem-store.xfs, true",
+    "app-state.raw, false",
+    "app-state.raw, true"
+  })
+  void namedDiskIsNotTakenForMemoryOrState(String name, boolean withMemory) throws IOException {
+    write(name, "XFSB" + pages("d"));
+    if (withMemory) {
+      pauseFull();
+    }
+    resume(save((withMemory ? paused() : stopped()).addFiles(file(name))));
+    assertThat(names(save(stopped()))).contains(name);
+  }
 
   @Test
-void saveThatOnlyDropsTheMemorySaysSo() throws IOException {
- pauseFull();
- String withMemory = save(paused()).getToken();
- assertThat(warnings(save(stopped()))).singleElement().asString().contains(withMemory, "boots next");
- assertThat(warnings(save(stopped()))).isEmpty();
-}
+  void saveThatOnlyDropsTheMemorySaysSo() throws IOException {
+    pauseFull();
+    String withMemory = save(paused()).getToken();
+    assertThat(warnings(save(stopped())))
+        .singleElement()
+        .asString()
+        .contains(withMemory, "boots next");
+    assertThat(warnings(save(stopped()))).isEmpty();
+  }
 
   @Test
   void publishCannotForgetADiskThatTheVmHasWritten() throws IOException {

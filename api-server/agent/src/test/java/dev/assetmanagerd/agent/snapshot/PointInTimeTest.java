@@ -62,16 +62,17 @@ class PointInTimeTest extends SaveFixture {
   }
 
   @Test
-void diskThatTheLastSaveLeftOutMustNotBeNewerThanItsMemory() throws IOException {
- prepare(FIRECRACKER);
- write("disk2", "before");
- write("disk3", "before");
- pauseFull();
- assertThat(warnings(save(paused()))).hasSize(2);
- assertThat(names(save(paused().addFiles(file("disk2"))))).contains("disk2");
- write("disk3", "later");
- assertThatThrownBy(() -> save(paused().addFiles(file("disk3")))).hasMessageContaining("modified after memory and state");
-}
+  void diskThatTheLastSaveLeftOutMustNotBeNewerThanItsMemory() throws IOException {
+    prepare(FIRECRACKER);
+    write("disk2", "before");
+    write("disk3", "before");
+    pauseFull();
+    assertThat(warnings(save(paused()))).hasSize(2);
+    assertThat(names(save(paused().addFiles(file("disk2"))))).contains("disk2");
+    write("disk3", "later");
+    assertThatThrownBy(() -> save(paused().addFiles(file("disk3"))))
+        .hasMessageContaining("modified after memory and state");
+  }
 
   @Test
   void oldStateBesideNewMemoryIsRejectedForASaveAndDoubtedForAPublish() throws IOException {

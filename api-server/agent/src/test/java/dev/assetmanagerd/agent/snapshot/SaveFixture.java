@@ -149,9 +149,12 @@ abstract class SaveFixture {
     recordPrepare(save.getContent(), save.getDirectory().getMonitor());
   }
 
-  private void recordPrepare(KnownSet set, String vmm) throws IOException { Files.deleteIfExists(vm.resolve("set.json")); repeatPrepare(set, vmm); }
+  private void recordPrepare(KnownSet set, String vmm) throws IOException {
+    Files.deleteIfExists(vm.resolve("set.json"));
+    repeatPrepare(set, vmm);
+  }
 
-void repeatPrepare(KnownSet set, String vmm) throws IOException {
+  void repeatPrepare(KnownSet set, String vmm) throws IOException {
     List<PlacementItem> items = new ArrayList<>();
     PlacementSource bytes = new PlacementSource.OfBytes("set.json", new byte[] {1});
     PlacementItem manifest = new PlacementItem(bytes, "set.json", PlacementMode.LINK);

@@ -53,21 +53,22 @@ class StaleDiffTest extends SaveFixture {
   }
 
   @Test
-void oldPagesCannotStandInForThoseOfARejectedDiff() throws IOException {
- pauseInto("other", 'c', 1);
- assertThatThrownBy(() -> save(paused("other", true).addOmit("state"))).hasMessageContaining("omit");
- assertThatThrownBy(() -> saveDiff("diff", 'd', 2)).hasMessageContaining("delete that file");
- assertThat(stored(saveFull("diff", 'e'), "memory")).isEqualTo(pages("eeeeeeee"));
-}
+  void oldPagesCannotStandInForThoseOfARejectedDiff() throws IOException {
+    pauseInto("other", 'c', 1);
+    assertThatThrownBy(() -> save(paused("other", true).addOmit("state")))
+        .hasMessageContaining("omit");
+    assertThatThrownBy(() -> saveDiff("diff", 'd', 2)).hasMessageContaining("delete that file");
+    assertThat(stored(saveFull("diff", 'e'), "memory")).isEqualTo(pages("eeeeeeee"));
+  }
 
   @Test
-void diffFileFromBeforeARepeatedPrepareIsRejected() throws IOException {
- Publication save = saveFull("full", 'c');
- resume(save);
- pauseInto("other", 'd', 1);
- repeatPrepare(save.getContent(), FIRECRACKER);
- assertThatThrownBy(() -> saveDiff("other", 'e', 2)).hasMessageContaining("delete that file");
-}
+  void diffFileFromBeforeARepeatedPrepareIsRejected() throws IOException {
+    Publication save = saveFull("full", 'c');
+    resume(save);
+    pauseInto("other", 'd', 1);
+    repeatPrepare(save.getContent(), FIRECRACKER);
+    assertThatThrownBy(() -> saveDiff("other", 'e', 2)).hasMessageContaining("delete that file");
+  }
 
   @Test
   void oneFileCanTakeAllSnapshots() throws IOException {

@@ -56,10 +56,13 @@ final class AssetPlacer {
       Optional<Runnable> vacate,
       Runnable confirm) {
     Call confirmedBy(Runnable step) {
-      return new Call(scope, source, request, directory, fetchDeadline, vacate, step); }
+      return new Call(scope, source, request, directory, fetchDeadline, vacate, step);
+    }
 
-/** Whether the work on this host continues if the caller gives up. */
-boolean finishes() { return vacate.isPresent(); }
+    /** Whether the work on this host continues if the caller gives up. */
+    boolean finishes() {
+      return vacate.isPresent();
+    }
   }
 
   private final AssetSource cluster;
@@ -175,7 +178,8 @@ boolean finishes() { return vacate.isPresent(); }
       }
       Answers.checkAwaited();
       call.vacate().ifPresent(Runnable::run);
-try { guest.warnings.addAll(placeItems(call, layout, items, awaited));
+      try {
+        guest.warnings.addAll(placeItems(call, layout, items, awaited));
       } catch (StatusRuntimeException e) {
         if (leased
             && ApiErrors.isDataLoss(e)

@@ -2,7 +2,6 @@ package dev.assetmanagerd.host.prepare;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.function.Function;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
@@ -32,6 +31,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 
 /** The files that one call asks for: those of its assets, of its set, and its disks. */
 final class Layout {

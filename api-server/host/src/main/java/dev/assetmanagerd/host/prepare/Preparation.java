@@ -139,10 +139,15 @@ public final class Preparation {
   /**
    * The same, for a caller that knows what vm:NAME stands for.
    *
-   * @param vacate is present if no VM uses the directory, and removes the files of an earlier run. It runs once all bytes have reached this host, perhaps repeatedly. The files are then placed even if the call ends
+   * @param vacate is present if no VM uses the directory, and removes the files of an earlier run.
+   *     It runs once all bytes have reached this host, perhaps repeatedly. The files are then
+   *     placed even if the call ends
    */
   public PrepareAssetsResponse prepare(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, Optional<Runnable> vacate)
+      CallScope scope,
+      PrepareAssetsRequest request,
+      Function<String, Newest> vms,
+      Optional<Runnable> vacate)
       throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
@@ -160,7 +165,10 @@ public final class Preparation {
   }
 
   private PrepareAssetsResponse prepared(
-      CallScope scope, PrepareAssetsRequest request, Function<String, Newest> vms, Optional<Runnable> vacate)
+      CallScope scope,
+      PrepareAssetsRequest request,
+      Function<String, Newest> vms,
+      Optional<Runnable> vacate)
       throws IOException {
     List<String> references = PrepareRequests.ids(request);
     VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
@@ -193,7 +201,8 @@ public final class Preparation {
       CallScope scope,
       PrepareAssetsRequest request,
       VmDirectory directory,
-      Map<String, Newest> newest, Optional<Runnable> vacate)
+      Map<String, Newest> newest,
+      Optional<Runnable> vacate)
       throws IOException {
     Map<String, String> ids = Maps.transformValues(newest, Newest::id);
     AssetSource source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
@@ -208,7 +217,8 @@ public final class Preparation {
                         .toList())
                 .build();
     Call call =
-        new Call(scope, source, byId, directory, fetchDeadline(vacate.isPresent()), vacate, () -> {});
+        new Call(
+            scope, source, byId, directory, fetchDeadline(vacate.isPresent()), vacate, () -> {});
     Optional<PrepareAssetsResponse> quick =
         scope.wantsLeases() ? Optional.empty() : withoutLeases(call);
     PrepareAssetsResponse response =
@@ -299,7 +309,16 @@ public final class Preparation {
   }
 
   private Layout layout(Call call, List<Found> found) {
-    return new Layout(call.request(), call.scope().prepare(), found, options, host, set -> call.vacate().isPresent() ? Optional.empty() : cluster.placedWhilePending(call.directory().path(), set));
+    return new Layout(
+        call.request(),
+        call.scope().prepare(),
+        found,
+        options,
+        host,
+        set ->
+            call.vacate().isPresent()
+                ? Optional.empty()
+                : cluster.placedWhilePending(call.directory().path(), set));
   }
 
   /** Opens a VM's directory for a caller on this host, to read its files. */

@@ -287,10 +287,12 @@ public final class DirectoryRecords {
               "%s was prepared here again after the snapshot %s",
               fresh.getPrepared().getId(), before.getLast().getId()));
     } else {
- // The VM may start from the prepared set again, without the pages that it has written so far.
- record.putAllStaleFiles(fresh.getStaleFilesMap());
- if (before.getDiffDoubt().equals(REBOOTED)) { record.clearDiffDoubt(); }
-}
+      // The VM may start from the prepared set again, without the pages that it has written so far.
+      record.putAllStaleFiles(fresh.getStaleFilesMap());
+      if (before.getDiffDoubt().equals(REBOOTED)) {
+        record.clearDiffDoubt();
+      }
+    }
     if (!fresh.getMonitor().isEmpty()) {
       record.setMonitor(fresh.getMonitor());
     }

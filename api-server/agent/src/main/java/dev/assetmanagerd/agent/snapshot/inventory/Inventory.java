@@ -2,7 +2,6 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import com.google.common.collect.ImmutableSortedMap;
 import com.google.common.collect.Maps;
-
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
@@ -26,7 +25,8 @@ import java.util.stream.Stream;
  * Only {@link #read} does I/O.
  *
  * @param files the regular files, by name
- * @param indirectDisks the symbolic links, block devices and subdirectories that may be or hold a disk
+ * @param indirectDisks the symbolic links, block devices and subdirectories that may be or hold a
+ *     disk
  * @param complete false if the directory has more entries than are listed
  */
 public record Inventory(
@@ -64,10 +64,13 @@ public record Inventory(
   }
 
   private static boolean mayLeadToDisk(VmFiles directory, String name) throws IOException {
- return directory.isLinkOrBlockDevice(name) ? NewDisks.mayBeDisk(name) : directory.namesIn(name).stream().anyMatch(inner -> NewDisks.hasDiskEnding(inner) && NewDisks.mayBeDisk(inner));
-}
+    return directory.isLinkOrBlockDevice(name)
+        ? NewDisks.mayBeDisk(name)
+        : directory.namesIn(name).stream()
+            .anyMatch(inner -> NewDisks.hasDiskEnding(inner) && NewDisks.mayBeDisk(inner));
+  }
 
-Inventory withRecord(DirectoryRecord other) {
+  Inventory withRecord(DirectoryRecord other) {
     return new Inventory(other, files, indirectDisks, complete);
   }
 

@@ -41,7 +41,8 @@ public final class NewDisks {
     if (file.sizeBytes() == 0 || file.is(Trait.QEMU_STATE)) {
       return false;
     }
-    if (role == FileRole.BOOT) { return file.is(Trait.DISK_IMAGE) || mayBeDisk(file.name());
+    if (role == FileRole.BOOT) {
+      return file.is(Trait.DISK_IMAGE) || mayBeDisk(file.name());
     }
     boolean wholeSectors = file.sizeBytes() >= MIN_BYTES && file.sizeBytes() % SECTOR_BYTES == 0;
     return looksLikeDisk(file)
@@ -54,7 +55,7 @@ public final class NewDisks {
   static boolean mayBeDisk(String name) {
     return switch (FileRole.of(name, true)) {
       case BOOT -> hasDiskEnding(name) && !name.endsWith(".img"); // unlike "initrd.img"
-case MEMORY, STATE -> hasDiskEnding(name);
+      case MEMORY, STATE -> hasDiskEnding(name);
       case DISK, UNKNOWN -> !isAuxiliary(name);
     };
   }
@@ -65,9 +66,12 @@ case MEMORY, STATE -> hasDiskEnding(name);
   }
 
   private static boolean looksLikeDisk(FileFacts file) {
-    return file.is(Trait.DISK_IMAGE) || hasDiskEnding(file.name()); }
+    return file.is(Trait.DISK_IMAGE) || hasDiskEnding(file.name());
+  }
 
-static boolean hasDiskEnding(String name) { return DISK_ENDING.matcher(name).find(); }
+  static boolean hasDiskEnding(String name) {
+    return DISK_ENDING.matcher(name).find();
+  }
 
   /** Such as "state.img". */
   private static boolean isAmbiguous(String name) {

@@ -37,10 +37,11 @@ final class SaveAttempts {
       next.putAllOffered(input.stamps());
     }
     if (input.memory().stream().anyMatch(file -> file.isNewTo(record))) {
- // Otherwise the old pages of another file could pass for those of this attempt.
- next.putAllStaleFiles(input.staleFiles());
-}
-dirtyPages(directory, input).forEach(
+      // Otherwise the old pages of another file could pass for those of this attempt.
+      next.putAllStaleFiles(input.staleFiles());
+    }
+    dirtyPages(directory, input)
+        .forEach(
             (name, pages) -> {
               Diff earlier = record.getSkippedDiffsOrDefault(name, Diff.getDefaultInstance());
               next.putSkippedDiffs(

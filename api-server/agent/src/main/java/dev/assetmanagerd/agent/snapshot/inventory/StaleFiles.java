@@ -30,8 +30,8 @@ final class StaleFiles {
   private StaleFiles() {}
 
   /**
-   * The files that are stale once a save is attempted. A file that is newer than the save may be the
-   * next diff.
+   * The files that are stale once a save is attempted. A file that is newer than the save may be
+   * the next diff.
    */
   static Map<String, Diff> after(VmFiles directory, Inventory inventory, List<SaveFile> saved)
       throws IOException {

@@ -114,47 +114,59 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     }
   }
 
-/** Throws if {@link #clear} would, and changes nothing. */
-public void requireClearable(String path, String vm) throws IOException {
- try (VmFiles directory = placement.open(Path.of(path))) { var unused = filesOfEarlierRun(directory, path, vm);
- } catch (NoSuchFileException e) {
-  // The directory is new.
- }
-}
+  /** Throws if {@link #clear} would, and changes nothing. */
+  public void requireClearable(String path, String vm) throws IOException {
+    try (VmFiles directory = placement.open(Path.of(path))) {
+      var unused = filesOfEarlierRun(directory, path, vm);
+    } catch (NoSuchFileException e) {
+      // The directory is new.
+    }
+  }
 
-/** Removes the files of an earlier run of this VM, or throws unless all of them are saved. */
-public void clear(String path, String vm) throws IOException {
- try (VmFiles directory = placement.open(Path.of(path))) {
-  for (String name : filesOfEarlierRun(directory, path, vm)) { directory.delete(name); }
- } catch (NoSuchFileException e) {
-  // The directory is new.
- }
-}
+  /** Removes the files of an earlier run of this VM, or throws unless all of them are saved. */
+  public void clear(String path, String vm) throws IOException {
+    try (VmFiles directory = placement.open(Path.of(path))) {
+      for (String name : filesOfEarlierRun(directory, path, vm)) {
+        directory.delete(name);
+      }
+    } catch (NoSuchFileException e) {
+      // The directory is new.
+    }
+  }
 
-/** Two VMs of one set must not take each other's disks, so any other used directory is rejected. */
-private List<String> filesOfEarlierRun(VmFiles directory, String path, String vm) throws IOException {
-List<String> occupants = occupants(directory);
-      if (occupants.isEmpty()) {
-        return List.of();
-      }
-      DirectoryRecord record =
-          records
-              .find(directory)
-              .filter(found -> found.getLast().getInfo().getVm().getName().equals(vm))
-              .orElseThrow(
-                  () ->
-                      rejected(
-                          "target_path: %s has %s of another VM; use a new directory",
-                          path, occupants.get(0)));
-      Inventory inventory = Inventory.read(directory, record, List.of());
-      List<String> unsaved = inventory.unsaved();
-      if (!unsaved.isEmpty()) {
-        throw rejected(
-            "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
-            path, unsaved.get(0));
-      }
-      return directory.names().stream().filter(name -> name.equals(SettingsFile.NAME) || record.containsPlaced(name) || inventory.isSaved(name)).toList();
-}
+  /**
+   * Two VMs of one set must not take each other's disks, so any other used directory is rejected.
+   */
+  private List<String> filesOfEarlierRun(VmFiles directory, String path, String vm)
+      throws IOException {
+    List<String> occupants = occupants(directory);
+    if (occupants.isEmpty()) {
+      return List.of();
+    }
+    DirectoryRecord record =
+        records
+            .find(directory)
+            .filter(found -> found.getLast().getInfo().getVm().getName().equals(vm))
+            .orElseThrow(
+                () ->
+                    rejected(
+                        "target_path: %s has %s of another VM; use a new directory",
+                        path, occupants.get(0)));
+    Inventory inventory = Inventory.read(directory, record, List.of());
+    List<String> unsaved = inventory.unsaved();
+    if (!unsaved.isEmpty()) {
+      throw rejected(
+          "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
+          path, unsaved.get(0));
+    }
+    return directory.names().stream()
+        .filter(
+            name ->
+                name.equals(SettingsFile.NAME)
+                    || record.containsPlaced(name)
+                    || inventory.isSaved(name))
+        .toList();
+  }
 
   private static List<String> occupants(VmFiles directory) throws IOException {
     return directory.find(Manifests.FILE_NAME).isPresent()

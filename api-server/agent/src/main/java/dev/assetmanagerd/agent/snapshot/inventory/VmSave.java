@@ -105,7 +105,8 @@ public final class VmSave {
     if (source == null) {
       return byName;
     }
-    if (source.is(Trait.DISK_IMAGE) && (inventory.disks().contains(name) || onlySoundsLikeVmmFile(file))) {
+    if (source.is(Trait.DISK_IMAGE)
+        && (inventory.disks().contains(name) || onlySoundsLikeVmmFile(file))) {
       return FileRole.DISK;
     }
     if (byName != FileRole.UNKNOWN) {
@@ -127,13 +128,19 @@ public final class VmSave {
   }
 
   /** Such as "mem-store.ext4", unless it is the only memory beside a state, or the reverse. */
-private boolean onlySoundsLikeVmmFile(SnapshotFile file) {
- FileRole byName = FileRole.of(file.getName(), true);
- boolean completesSnapshot = names(FileRole.MEMORY) && names(FileRole.STATE) && countNamed(byName) == 1;
- return byName.isOfMonitor() && NewDisks.hasDiskEnding(file.getName()) && !completesSnapshot && !file.getShared() && !file.getDiff() && !inventory.vmmFiles().contains(file.getName());
-}
+  private boolean onlySoundsLikeVmmFile(SnapshotFile file) {
+    FileRole byName = FileRole.of(file.getName(), true);
+    boolean completesSnapshot =
+        names(FileRole.MEMORY) && names(FileRole.STATE) && countNamed(byName) == 1;
+    return byName.isOfMonitor()
+        && NewDisks.hasDiskEnding(file.getName())
+        && !completesSnapshot
+        && !file.getShared()
+        && !file.getDiff()
+        && !inventory.vmmFiles().contains(file.getName());
+  }
 
-/** A save requires what the VM's image does, what its memory does, and what its options say. */
+  /** A save requires what the VM's image does, what its memory does, and what its options say. */
   private Map<String, String> requires(VmOptions options, String vmm, boolean hasMemory) {
     Map<String, String> ofParent = record.getLast().getVariant().getRequiresMap();
     Map<String, String> requires =
@@ -166,9 +173,13 @@ private boolean onlySoundsLikeVmmFile(SnapshotFile file) {
   }
 
   private boolean names(FileRole role) {
-    return countNamed(role) > 0; }
+    return countNamed(role) > 0;
+  }
 
-private long countNamed(FileRole role) { return call.getFilesList().stream().filter(file -> !file.getDisk() && FileRole.of(file.getName(), true) == role).count();
+  private long countNamed(FileRole role) {
+    return call.getFilesList().stream()
+        .filter(file -> !file.getDisk() && FileRole.of(file.getName(), true) == role)
+        .count();
   }
 
   /**

@@ -3,7 +3,6 @@ package dev.assetmanagerd.agent.snapshot.validate;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
-import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
@@ -12,6 +11,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
@@ -28,7 +28,8 @@ final class OwnerRules {
     warnOfLeftOutDisks(input, findings);
     input.inventory().files().values().forEach(file -> checkNotLost(file, input));
     input.files().forEach(file -> check(file, input.record()));
-    if (input.vmmFiles().isEmpty()) { warnIfOnlyMemoryIsDropped(input, findings);
+    if (input.vmmFiles().isEmpty()) {
+      warnIfOnlyMemoryIsDropped(input, findings);
       for (String name : input.inventory().unsavedStates()) {
         if (!input.isSource(name)
             && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
@@ -66,14 +67,18 @@ final class OwnerRules {
   }
 
   /** The caller may only have meant to release a paused VM that it has saved already. */
-private static void warnIfOnlyMemoryIsDropped(SaveInput input, Findings findings) {
- KnownSet last = input.record().getLast();
- if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty() && input.files().stream().noneMatch(disk -> disk.isNewTo(input.record()))) {
-  findings.warn(quoting("no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"", last.getId()));
- }
-}
+  private static void warnIfOnlyMemoryIsDropped(SaveInput input, Findings findings) {
+    KnownSet last = input.record().getLast();
+    if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty()
+        && input.files().stream().noneMatch(disk -> disk.isNewTo(input.record()))) {
+      findings.warn(
+          quoting(
+              "no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"",
+              last.getId()));
+    }
+  }
 
-private static void checkDeclaredDisk(SaveFile disk, Inventory inventory) {
+  private static void checkDeclaredDisk(SaveFile disk, Inventory inventory) {
     if (disk.requested().getDisk() && inventory.vmmFiles().contains(disk.name())) {
       throw ApiErrors.invalid(
           "files",

@@ -80,7 +80,10 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     SaveInput input = history.input();
     // In a directory that the caller has filled, the times show only the order of copying.
     if (!input.record().hasPrepared()
-        || input.vmmFiles().stream().allMatch(file -> history.isAsPrepared(file.source().name(), file.source()))) { return; }
+        || input.vmmFiles().stream()
+            .allMatch(file -> history.isAsPrepared(file.source().name(), file.source()))) {
+      return;
+    }
     long snapshotNanos =
         input.vmmFiles().stream()
             .mapToLong(file -> file.source().modifiedNanos())
@@ -90,7 +93,8 @@ record PointInTimeRules(VmHistory history, Findings findings) {
       long laterNanos = disk.source().modifiedNanos() - snapshotNanos;
       if (laterNanos <= 0
           || history.isAsPrepared(disk.name(), disk.source())
-          || disk.isUnchangedSince(input.record().getPublishedMap()) || NewDisks.isAuxiliary(disk.name())) {
+          || disk.isUnchangedSince(input.record().getPublishedMap())
+          || NewDisks.isAuxiliary(disk.name())) {
         continue;
       }
       if (history.isFirecracker() && history.request().isByOwner()) {
