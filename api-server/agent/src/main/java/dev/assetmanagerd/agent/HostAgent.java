@@ -103,7 +103,8 @@ public final class HostAgent {
     orders =
         new ClusterOrders(
             settings.directory().resolve("orders"),
-            new HostErasure(vms.snapshots, vms.directories, assets.catalog, assets.cache));
+            new HostErasure(
+                vms.service, vms.snapshots, vms.directories, assets.catalog, assets.cache));
     AgentStatus status = new AgentStatus(settings, assets, vms, follower, orders);
     reporter =
         with.closed(

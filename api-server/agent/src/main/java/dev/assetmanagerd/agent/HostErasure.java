@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.vm.HostVms;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
@@ -35,13 +36,17 @@ import org.slf4j.LoggerFactory;
  * for. This needs no history, and also finds what an older agent has left behind. Blocks.
  */
 record HostErasure(
-    Snapshots snapshots, DirectoryRecords directories, OfflineCatalog catalog, BlobCache cache) {
+    HostVms vms,
+    Snapshots snapshots,
+    DirectoryRecords directories,
+    OfflineCatalog catalog,
+    BlobCache cache) {
   private static final Logger log = LoggerFactory.getLogger(HostErasure.class);
 
   /** If this throws, it must be repeated. */
   void erase(List<Erasure> erasures) throws IOException {
-    snapshots.publisher().discardUnfinished();
     for (Erasure erasure : erasures) {
+      snapshots.publisher().discardUnfinished(erasure.getName());
       for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
         if (isErased(entry, erasure) && snapshots.uploads().discard(entry)) {
           log.info("snapshot {} is discarded, because its VM was erased", entry.getSet().getId());
@@ -81,7 +86,7 @@ record HostErasure(
   }
 
   /** Whether a pending save belongs to the erased VM, and not to a later one of the same name. */
-  private static boolean isErased(Publication entry, Erasure erasure) {
+  private boolean isErased(Publication entry, Erasure erasure) {
     long seen = entry.getSet().getSeenRevision();
     long claim = entry.getSet().getClaim();
     if (seen >= erasure.getRevision()) {
@@ -90,10 +95,17 @@ record HostErasure(
     if (claim == 0) {
       return seen != 0 || (entry.getConflict() && entry.getAcceptedAt() <= erasure.getErasedAt());
     }
+    if (erasure.getEndedClaimsList().contains(claim)) {
+      return true;
+    }
+    // An outdated cluster, or one on the wrong store, may have erased its own VM of this name.
+    if (!erasure.getUid().isEmpty()
+        && vms.uidOf(claim).filter(uid -> !uid.equals(erasure.getUid())).isPresent()) {
+      return false;
+    }
     // A later VM that has adopted a directory has seen no newer revision either. The cluster
     // remembers only the last claims, so the time and the cluster's rejection count too.
-    return erasure.getEndedClaimsList().contains(claim)
-        || entry.getAcceptedAt() < erasure.getErasedAt()
+    return entry.getAcceptedAt() < erasure.getErasedAt()
         || (descends(entry, erasure) && !entry.getLost().isEmpty());
   }
 

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -74,6 +76,39 @@ class HostWitnessesTest extends DrillFixture {
     pause(host, "one", "3");
     save(host, "web", PAUSED + RELEASE);
     assertThat(resumed("web")).isEqualTo("resume 3");
+  }
+
+  @Test
+  void erasureOfAnotherVmWithTheSameNameSparesAPendingSave() throws Exception {
+    createVms("web");
+    begin(host, "web", "one");
+    Path store = copyOf(STORE);
+    restartWith(Map.of(REGISTRY, nothing(), STORE, nothing()));
+    reconnect();
+    pause(host, "one", "1");
+    ok(call(host, "Save", "web", PAUSED + RELEASE));
+    long saved = Instant.now().getEpochSecond();
+    soon(() -> assertThat(Instant.now().getEpochSecond()).isGreaterThan(saved));
+    image("base");
+    createVms("web");
+    // The host gets the erasure in the answer to its first report.
+    host.close();
+    ok(
+        node.call(
+            "assetmanagerd.vm.v1.VmService/DeleteVm",
+            "{\"name\": \"web\", \"erase\": true, \"force\": true}"));
+    Path orders = host.directory.resolve("orders");
+    Files.delete(orders);
+    reconnect();
+    soon(() -> assertThat(orders).exists());
+    host.close();
+    restartWith(Map.of(REGISTRY, nothing(), STORE, store));
+
+    recover("");
+    reconnect();
+
+    ok(call(host, "Await", "web", ""));
+    assertThat(resumed("web")).isEqualTo("resume 1");
   }
 
   @AfterEach

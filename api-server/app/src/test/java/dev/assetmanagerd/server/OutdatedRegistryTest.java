@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.store.v1.StoreStatus;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import java.nio.file.Files;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -86,8 +88,15 @@ class OutdatedRegistryTest extends DrillFixture {
   @Test
   void scheduledSweepSparesTheImagesThatARollbackHasLost() throws Exception {
     Path before = copyOf(REGISTRY);
-    createVms("web");
+    for (int i = 0; i < 10; i++) {
+      image("other" + i);
+    }
     image("newer");
+    Path positions = live(STORE).resolve(".notes/position");
+    stopNode();
+    DurableFiles.deleteRecursively(positions);
+    startNode();
+    soon(() -> assertThat(positions).isDirectoryContaining("glob:**/0*"));
     Path manifest = blob(asset("newer.set"));
     Files.setLastModifiedTime(manifest, FileTime.fromMillis(0));
     options.putAll(Map.of("GC_ENABLED", "true", "GC_SWEEP_INTERVAL", "1s"));
@@ -103,16 +112,7 @@ class OutdatedRegistryTest extends DrillFixture {
 
   @Test
   void abortingAMoveThatAnotherClusterHasFinishedKeepsItsPointer() throws Exception {
-    Path next =
-        Files.writeString(
-            nothing().resolve("next.env"),
-            "UNKEY_ASSETMANAGERD_STORAGE_BACKEND=local\nUNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH="
-                + nothing());
-    options.put("NEXT_STORE_FILE", next.toString());
-    Files.delete(blob(asset("base.set"))); // keeps the move from finishing here
-    restartWith(Map.of());
-    String move =
-        ask("store.v1.StoreService/BeginMove", "{}", StoreStatus.newBuilder()).getMoveId();
+    String move = beginEndlessMove(nothing());
     Files.writeString(live(STORE).resolve(".notes/owner/000009-other"), "another cluster");
     Files.writeString(live(STORE).resolve(".notes/owner/moved-" + move), "the target");
     recover(", 'dryRun': true");
@@ -120,6 +120,103 @@ class OutdatedRegistryTest extends DrillFixture {
     node.run("store", "abort");
 
     assertThatThrownBy(() -> recover("")).hasMessageContaining("was moved to the target");
+  }
+
+  @Test
+  void saveAtTheEndOfAMoveHasItsRecordInTheTarget() throws Exception {
+    createVms("web");
+    Path target = nothing();
+    var unused = beginEndlessMove(target);
+    newHost();
+    copy(copyOf(STORE), target); // as the last round does
+
+    String last = run("web", "last");
+
+    options.clear();
+    failOverTo(target);
+    assertThat(intactSaves("web")).startsWith(last);
+  }
+
+  @Test
+  void preparesAndErasuresLookAtRecordsThatHaveJustArrived() throws Exception {
+    createVms("cloned", "held", "parent");
+    run("parent", "shared");
+    begin(host, "held", "held");
+    TestAgent formerOwner = host;
+    Path early = copyOf(STORE);
+    newHost();
+    change("Release", "held", "'force': true");
+    run("held", "late");
+    run("cloned", "late");
+    change("Create", "fork", "'from': 'vm:parent'");
+    Path late = copyOf(STORE);
+    restartWith(Map.of(REGISTRY, nothing(), STORE, early));
+    recover("");
+    host = formerOwner.start();
+    begin(host, "held", "held");
+
+    Path records = Files.move(late.resolve(".notes"), nothing().resolve(".notes"));
+    copy(late, live(STORE));
+    copy(records.resolve("vms"), live(STORE).resolve(".notes/vms"));
+
+    Path clone = vm(host, "clone");
+    host.api.run("asset", "prepare", "vm:cloned", "--target=" + clone);
+    assertThat(clone.resolve("disk")).hasContent("cloned late");
+    DurableFiles.deleteRecursively(vm(host, "held"));
+    assertThat(begin(host, "held", "held")).endsWith("held late");
+    node.run("vm", "delete", "parent", "--erase");
+    assertThat(recover("")).containsEntry("fork", "unchanged");
+    host.close();
+  }
+
+  @Test
+  void vmThatSurvivesALateErasureSaysSo() throws Exception {
+    createVms("web");
+    Path early = copyOf(STORE);
+    change("Delete", "web", "'erase': true");
+    Path late = copyOf(STORE);
+    failOverTo(early);
+    newHost();
+    run("web", "1");
+    run("web", "2");
+
+    deliver(late);
+
+    assertThat(
+            ask("vm.v1.VmService/GetVm", "{'name': 'web'}", VmResponse.newBuilder())
+                .getWarningsList())
+        .anyMatch(warning -> warning.contains("was erased"));
+  }
+
+  @Test
+  void repairReplacesADamagedCurrentRecord() throws Exception {
+    createVms("web");
+    var unused = copyOf(STORE);
+    try (Stream<Path> files = Files.walk(live(STORE).resolve(".notes/vms"))) {
+      for (Path record : files.filter(Files::isRegularFile).toList()) {
+        Files.delete(record);
+        Files.writeString(record, "torn");
+      }
+    }
+
+    node.run("store", "repair");
+
+    restartWith(Map.of(REGISTRY, nothing()));
+    assertThat(recover("")).containsEntry("web", "recovered");
+  }
+
+  /** Returns the id of a move that a missing blob keeps from finishing. */
+  private String beginEndlessMove(Path target) throws Exception {
+    Path next =
+        Files.writeString(
+            nothing().resolve("next.env"),
+            "UNKEY_ASSETMANAGERD_STORAGE_BACKEND=local\nUNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH="
+                + target);
+    options.put("NEXT_STORE_FILE", next.toString());
+    image("lost");
+    Files.delete(blob(asset("lost.set")));
+    restartWith(Map.of());
+    return ask("store.v1.StoreService/BeginMove", "{}", StoreStatus.newBuilder()).getMoveId();
   }
 
   private void change(String verb, String vm, String fields) throws Exception {

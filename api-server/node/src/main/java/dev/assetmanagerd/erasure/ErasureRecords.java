@@ -148,6 +148,7 @@ public record ErasureRecords(
                     RecoverErasure.newBuilder().setErasure(part).setBackend(backend.get())));
       }
     }
+    registry.readLocal(view -> view.erasures().survival(name.group(1))).ifPresent(log::warn);
   }
 
   private boolean isRecovering() {

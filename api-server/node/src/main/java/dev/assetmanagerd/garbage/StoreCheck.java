@@ -10,6 +10,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
@@ -60,6 +61,9 @@ record StoreCheck(
                 request.getOnlyDamaged()
                     ? view.blobs().lost(after, PAGE)
                     : view.blobs().stored(backend.get(), after, PAGE));
+    if (records && vms.ownership().refusal().isEmpty()) {
+      vms.reconciler().repair(vmsOf(page));
+    }
     Set<String> damaged = new TreeSet<>();
     if (request.getOnlyDamaged()) {
       page.forEach(asset -> damaged.add(asset.getId()));
@@ -86,6 +90,18 @@ record StoreCheck(
               id -> view.asset(id).ifPresent(asset -> response.addDamaged(describe(view, asset))));
           return response.build();
         });
+  }
+
+  private List<String> vmsOf(List<Asset> assets) {
+    return node.registry()
+        .readLocal(
+            view ->
+                assets.stream()
+                    .flatMap(asset -> view.snapshots().find(asset.getId()).stream())
+                    .map(SnapshotRecord::getVm)
+                    .filter(name -> !name.isEmpty())
+                    .distinct()
+                    .toList());
   }
 
   private MissingBlobs.Found check(long term, List<Asset> some, boolean records)

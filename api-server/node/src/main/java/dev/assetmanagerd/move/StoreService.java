@@ -55,6 +55,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     this.mover = stores.next.map(target -> new StoreMover(node, stores, target, members, records));
     if (mover.isPresent()) {
       blobs.copyNewBlobsWith(mover.get());
+      records.copyNewRecordsWith(mover.get().handover::copyNew);
       node.leaderJob("store-mover", Schedule.every(Duration.ofSeconds(1)))
           .interruptAtClose()
           .start(mover.get());

@@ -8,6 +8,7 @@ import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.lease.LeaseLimits;
@@ -26,6 +27,7 @@ import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Deadline;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,7 +51,13 @@ public final class RegistryAssets implements AssetSource {
   /** Both times are at most this part of the age at which assets become garbage. */
   private static final int PART_OF_MAX_AGE = 4;
 
+  /** Throws unless the registry has the save from which a VM should continue. */
+  public interface HeadCheck {
+    void require(String vm) throws IOException;
+  }
+
   private final RegistryAccess registry;
+  private final HeadCheck heads;
   private final WorkingLeases working;
   private final KeptLeases kept;
   private final RootfsCompanion companions;
@@ -79,7 +87,9 @@ public final class RegistryAssets implements AssetSource {
       LeaseLimits limits,
       Duration maxAge,
       BlobReader blobs,
+      HeadCheck heads,
       Clock clock) {
+    this.heads = heads;
     this.companions = new RootfsCompanion(blobs, System::nanoTime);
     this.registry = registry;
     this.working = working;
@@ -91,6 +101,7 @@ public final class RegistryAssets implements AssetSource {
 
   @Override
   public List<Found> resolve(CallScope scope, List<String> references) {
+    references.forEach(reference -> Fields.vmOf(reference).ifPresent(this::checkHead));
     Deadline deadline = registry.deadline();
     Resolved read = read(scope, references, deadline);
     if (read.unrecorded().isEmpty()) {
@@ -103,6 +114,14 @@ public final class RegistryAssets implements AssetSource {
       return read(scope, references, deadline).assets(); // a collection may have come first
     }
     return read.assets();
+  }
+
+  private void checkHead(String vm) {
+    try {
+      heads.require(vm);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Override

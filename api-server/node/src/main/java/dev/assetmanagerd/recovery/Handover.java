@@ -3,6 +3,7 @@ package dev.assetmanagerd.recovery;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -64,11 +65,38 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
     }
   }
 
+  /**
+   * Copies a record that the last round may miss. Until the first round has copied this cluster's
+   * marker, that is unnecessary, and the target may belong to another cluster. A broken target must
+   * not stop saves.
+   */
+  public void copyNew(VmNote record) {
+    try {
+      Markers there = Markers.read(target.files());
+      if (records
+          .ownership()
+          .recorded()
+          .filter(own -> there.isOwner(own.getMarker()))
+          .isPresent()) {
+        new NoteFiles(target.files()).put(record);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "the next store gets the recovery record of {} later: {}",
+          record.getName(),
+          e.getMessage());
+    }
+  }
+
   private boolean copy(String file) throws IOException {
     byte[] bytes;
     try {
       bytes = source.files().read(file);
     } catch (NoSuchFileException replaced) {
+      // Its successor is not in this round's listing.
+      for (String successor : new NoteFiles(source.files()).ofSameVm(file)) {
+        var unused = copy(successor);
+      }
       return false;
     }
     target.files().put(file, bytes);

@@ -81,6 +81,14 @@ public record NoteFiles(StoreFiles files) {
     return list(prefixOf(vm));
   }
 
+  /** The other records of the VM that a file belongs to; none if it is not a VM's record. */
+  List<String> ofSameVm(String file) throws IOException {
+    Matcher name = NAME.matcher(file);
+    return file.startsWith(VMS) && name.find()
+        ? of(name.group(1)).stream().map(Name::file).filter(other -> !other.equals(file)).toList()
+        : List.of();
+  }
+
   List<Name> inPart(int part) throws IOException {
     return list(VMS + "%02x/".formatted(part));
   }

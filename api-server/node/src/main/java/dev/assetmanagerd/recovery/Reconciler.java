@@ -104,6 +104,7 @@ public final class Reconciler implements LeaderJob {
   private final Supplier<StorageBackend> backend;
   private final Executor threads;
   private final ErasureRecords erasures;
+  private final LogPosition position;
   private final Clock clock;
 
   /** The {@link StoreOwnership#tenure} of the last complete reconciliation by this process. */
@@ -124,6 +125,7 @@ public final class Reconciler implements LeaderJob {
     this.store = store;
     this.backend = backend;
     this.erasures = new ErasureRecords(registry, store, backend);
+    this.position = new LogPosition(registry, ownership, store);
     this.clock = node.clock();
     this.threads = node.threads(Threads.pool("vm-reconcile-%d", THREADS));
   }
@@ -133,6 +135,7 @@ public final class Reconciler implements LeaderJob {
     if (ownership.recorded().isEmpty() || ownership.refusal().isPresent()) {
       return;
     }
+    position.recordIfDue();
     String tenure = term + " " + ownership.tenure();
     if (!tenure.equals(scheduled)) {
       scheduled = tenure;
@@ -174,6 +177,29 @@ public final class Reconciler implements LeaderJob {
         }
       }
     }
+  }
+
+  /**
+   * Reconciles the store if it may have unknown VMs, as a replica has that is still catching up.
+   */
+  public void catchUp() throws IOException {
+    if (ownership.keepsOrphans()) {
+      reconcileAll(false);
+    } else {
+      reconcileOnce();
+    }
+  }
+
+  /** Reads the records of these VMs, and replaces damaged ones. The cluster must own the store. */
+  public void repair(Collection<String> names) throws IOException {
+    if (ownership.recorded().isEmpty()) {
+      return; // this format level has no records
+    }
+    ownership.require();
+    Reconciliation run = begin(Reconciliation.Options.ROUTINE);
+    Report report = new Report();
+    report.add(reconcile(run, names, run::verified));
+    report.requireWritten();
   }
 
   /**
@@ -223,6 +249,7 @@ public final class Reconciler implements LeaderJob {
       throw Reconciliation.damaged("the list of revoked certificates");
     }
     if (!run.options.dryRun()) {
+      position.compare();
       mergeRevocations(run.files);
       if (ownership.isTakingBack()) {
         erasures.quarantineForeign();

@@ -300,6 +300,25 @@ final class Reconciliation {
     return free.build();
   }
 
+  /** Lists the records of a VM, after quarantining damaged ones that the registry can replace. */
+  List<NoteFiles.Name> verified(String name) throws IOException {
+    Ancestry known = registry.readLocal(view -> view.notes().ancestry().of(name));
+    List<NoteFiles.Name> remaining = new ArrayList<>();
+    for (NoteFiles.Name file : files.of(name)) {
+      try {
+        if (known.includes(file.version()) && files.read(file).isEmpty()) {
+          log.warn("the recovery record {} is damaged, and is replaced", file.file());
+          files.quarantine(file);
+        } else {
+          remaining.add(file);
+        }
+      } catch (NoSuchFileException e) {
+        log.debug("a recovery record of {} was replaced meanwhile", name, e);
+      }
+    }
+    return remaining;
+  }
+
   /** Returns the damaged records that may be newer than the VM. The others are not needed. */
   private List<NoteFiles.Name> quarantine(List<NoteFiles.Name> damaged, Ancestry known)
       throws IOException {

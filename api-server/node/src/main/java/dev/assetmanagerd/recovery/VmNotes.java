@@ -34,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,6 +61,7 @@ public final class VmNotes implements LeaderJob {
   private final StoreOwnership ownership;
   private final Reconciler reconciler;
   private final Executor forCalls;
+  private volatile Consumer<VmNote> toNextStore = record -> {};
 
   // For the job's thread.
   private long writtenRevocations;
@@ -87,6 +89,11 @@ public final class VmNotes implements LeaderJob {
     Schedule schedule = Schedule.every(ownership.pollInterval().dividedBy(RUNS_PER_POLL));
     node.leaderJob("vm-notes", schedule).start(this);
     node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
+  }
+
+  /** During a store move, passes on each record before its call is answered. */
+  public void copyNewRecordsWith(Consumer<VmNote> copier) {
+    toNextStore = copier;
   }
 
   public StoreOwnership ownership() {
@@ -152,11 +159,19 @@ public final class VmNotes implements LeaderJob {
             forCalls,
             () -> {
               registry.awaitLinearizable();
+              boolean moving =
+                  registry.readLocal(
+                      view -> view.has(Feature.VMS) && view.store().state().hasRunning());
               Optional<VmNote> record = unconfirmed(name);
               if (record.isPresent()) {
                 ownership.require();
                 ownership.notes().put(record.get());
                 ownership.require(); // a slow write may have outlasted a takeover
+              }
+              if (moving) {
+                registry
+                    .readLocal(view -> new AssetRecords(view.context()).noteOf(name))
+                    .ifPresent(toNextStore);
               }
               return name;
             });

@@ -174,6 +174,9 @@ public final class VmRecovery {
           result.requireReadable();
         }
         response.addVms(describe(result));
+        registry
+            .readLocal(view -> view.erasures().survival(result.name()))
+            .ifPresent(response::addWarnings);
       }
       if (!batch.unwritten().isEmpty()) {
         response.addWarnings(

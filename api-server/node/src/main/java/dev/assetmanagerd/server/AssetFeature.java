@@ -164,7 +164,13 @@ record AssetFeature(
         new WorkingLeases(calls, timer, "prepare:" + node.nodeId() + ":", WorkingLeases.TTL);
     AssetSource source =
         new RegistryAssets(
-            calls, leases, config.leases(), config.garbage().maxAge(), blobs, node.clock());
+            calls,
+            leases,
+            config.leases(),
+            config.garbage().maxAge(),
+            blobs,
+            notes::requireResumable,
+            node.clock());
     Preparation preparation =
         new Preparation(
             source,

@@ -45,8 +45,8 @@ public record OwnerService(
           Fields.id("owner.host", state.getOwner().getHost());
           Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
           VmRequests.checked(state.getOptions());
-          if (hasUnknownClaim(state)) {
-            notes.refresh(name); // the store may know it
+          if (hasUnknownClaim(state) || resumesAsOwner(state)) {
+            notes.refresh(name); // the store may know more
           }
           if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
             return service.read(vms -> vms.forHost(state));
@@ -80,6 +80,15 @@ public record OwnerService(
           }
           return service.read(vms -> vms.forHost(state));
         });
+  }
+
+  /**
+   * A host whose claim has ended must hear so at once, before it falls back to an offline answer.
+   */
+  private boolean resumesAsOwner(HostState state) {
+    return state.getStep() == HostState.Step.STEP_READ
+        && !state.getLastSave().isEmpty()
+        && service.<Boolean>read(vms -> vms.forHost(state).getOwns());
   }
 
   private boolean hasUnknownClaim(HostState state) {

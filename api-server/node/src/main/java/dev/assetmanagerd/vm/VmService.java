@@ -228,6 +228,9 @@ public record VmService(
           if (!request.getForce()) {
             awaitRelease(name);
           }
+          if (request.getErase()) {
+            notes.reconciler().catchUp(); // a fork that only the store knows may share its blobs
+          }
           return propose(
               scope,
               request.getErase()
@@ -287,6 +290,7 @@ public record VmService(
                   return VmResponse.newBuilder()
                       .setVm(views(view).describe(asked.getName()))
                       .addAllWarnings(doubts)
+                      .addAllWarnings(view.erasures().survival(asked.getName()).stream().toList())
                       .addAllWarnings(
                           vm.getDiverged() ? List.of(VmText.diverged(asked.getName())) : List.of())
                       .build();

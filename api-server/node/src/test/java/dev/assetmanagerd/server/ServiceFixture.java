@@ -442,7 +442,7 @@ public final class ServiceFixture implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    found.removeIf(file -> file.startsWith(".notes/owner/"));
+    found.removeIf(file -> file.startsWith(".notes/owner/") || file.startsWith(".notes/position/"));
     found.sort(Comparator.naturalOrder());
     return found;
   }

@@ -136,6 +136,18 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     return !continued || covers(erasure, record.getRecord());
   }
 
+  /** A warning if a VM still exists because it had been saved again when its erasure arrived. */
+  public Optional<String> survival(String name) {
+    return new VmRows(sql, formatLevel, clockMillis)
+        .live(name)
+        .map(vm -> VmRows.uid(name, vm))
+        .filter(uid -> of(name).stream().anyMatch(erasure -> erasure.getUid().equals(uid)))
+        .map(
+            uid ->
+                "the VM \"%s\" was erased, but has saves that the erasure did not know, so it was kept and may be damaged; to remove it, repeat \"vm delete --erase\""
+                    .formatted(name));
+  }
+
   /** Revisions start again in a new cluster, so they alone cannot identify a later VM. */
   public static boolean covers(Erasure erasure, VmRecord vm) {
     return vm.getFirstNumber() < erasure.getRevision()

@@ -125,9 +125,9 @@ public final class SnapshotPublisher {
     unfinished.discardExpired();
   }
 
-  /** Deletes the copies of all timed-out saves. Their retries start over. */
-  public void discardUnfinished() {
-    unfinished.discardAll();
+  /** Deletes the copies of a VM's timed-out saves. Their retries start over. */
+  public void discardUnfinished(String vm) {
+    unfinished.discardOf(vm);
   }
 
   private Publication run(

@@ -11,6 +11,7 @@ import java.time.InstantSource;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -34,6 +35,11 @@ final class UnfinishedSaves {
                   Stream.of(SettingsFile.NAME),
                   save.plan().files().stream().map(PlannedFile::source))
               .allMatch(name -> versionOf(input, name).equals(versionOf(retry, name)));
+    }
+
+    boolean isOf(String vm) {
+      return input.request().set().getVm().getName().equals(vm)
+          || input.record().getLast().getInfo().getVm().getName().equals(vm);
     }
 
     private static Optional<Map.Entry<Placed, Long>> versionOf(SaveInput input, String name) {
@@ -73,17 +79,21 @@ final class UnfinishedSaves {
   }
 
   void discardExpired() {
-    discardUntil(clock.instant());
+    discard(one -> !one.expiry().isAfter(clock.instant()));
   }
 
   void discardAll() {
-    discardUntil(Instant.MAX);
+    discard(one -> true);
   }
 
-  private void discardUntil(Instant time) {
+  void discardOf(String vm) {
+    discard(one -> one.copy().isOf(vm));
+  }
+
+  private void discard(Predicate<Kept> unwanted) {
     kept.forEach(
         (directory, one) -> {
-          if (!one.expiry().isAfter(time) && kept.remove(directory, one)) {
+          if (unwanted.test(one) && kept.remove(directory, one)) {
             one.copy().save().files().release();
           }
         });

@@ -64,10 +64,13 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
     return judge(claim, registry.send(message(claim, step)));
   }
 
-  /** Empty if the cluster is unreachable. */
+  /** Also has the cluster look for a newer save in the store. Empty if it is unreachable. */
   Optional<Verdict> read(Claim claim) {
     return registry
-        .read(message(claim, HostState.Step.STEP_READ))
+        .read(
+            message(claim, HostState.Step.STEP_READ).toBuilder()
+                .setLastSave(claim.getLastSave())
+                .build())
         .map(answer -> judge(claim, answer));
   }
 

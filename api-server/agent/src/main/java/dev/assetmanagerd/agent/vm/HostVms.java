@@ -135,6 +135,15 @@ public final class HostVms {
     return ownership.activeClaims(MAX_REPORTED_CLAIMS);
   }
 
+  /** The uid of the VM for which a claim was granted, while this host has that claim. */
+  public Optional<String> uidOf(long claim) {
+    return host.claims().all().stream()
+        .filter(one -> one.getId() == claim)
+        .map(one -> one.getGrant().getUid())
+        .filter(uid -> !uid.isEmpty())
+        .findAny();
+  }
+
   /** Checks in the background the claims that a node has doubted. */
   public void confirmClaims(List<String> names) {
     names.forEach(schedule::checkSoon);

@@ -270,6 +270,7 @@ class PreparingTest {
             config.leases(),
             config.garbage().maxAge(),
             service.blobs,
+            vm -> {},
             Clock.systemUTC()),
         files,
         Runnable::run,

@@ -423,6 +423,7 @@ class PreparingWithLeasesTest {
             config.leases(),
             config.garbage().maxAge(),
             service.blobs,
+            vm -> {},
             Clock.systemUTC()),
         files,
         Runnable::run,
