@@ -109,7 +109,7 @@ final class VmParts {
         () -> {
           directories.sweep();
           directories.forgetAbsent(service.ownerDirectories());
-          journal.trim();
+          journal.trim(with.clock().instant());
           publisher.discardExpired();
         });
   }

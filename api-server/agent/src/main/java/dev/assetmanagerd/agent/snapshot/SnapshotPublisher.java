@@ -45,7 +45,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
 import java.time.Clock;
-import java.time.Duration;
+
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
@@ -56,7 +56,7 @@ import java.util.function.Function;
  * {@link SavePipeline}. Thread-safe; blocks.
  */
 public final class SnapshotPublisher {
-  private static final Duration KEY_LIFE = Duration.ofHours(1);
+  
   private static final String DIFF_ADVICE =
       ". If the VM runs again before this call has succeeded, take a full snapshot next";
 
@@ -148,7 +148,9 @@ public final class SnapshotPublisher {
       return accept(directory, input, received);
     } catch (IOException e) {
       // The directory may have been deleted since the first call succeeded.
-      return repeated(call).orElseThrow(() -> explained(e));
+      Optional<Publication> earlier = repeated(call);
+if (earlier.isEmpty()) { directories.recordUnread(path, named); }
+return earlier.orElseThrow(() -> explained(e));
     } finally {
       lock.unlock();
     }
@@ -186,14 +188,7 @@ public final class SnapshotPublisher {
 
   /** Returns what an earlier call with this idempotency key has got. */
   public Optional<Publication> repeated(Message request) {
-    String key = callerKey();
-    long oldest = clock.instant().minus(KEY_LIFE).getEpochSecond();
-    Optional<Publication> before =
-        journal.latest(
-            entry ->
-                !key.isEmpty()
-                    && key.equals(entry.getCallerKey())
-                    && (SnapshotJournal.isPending(entry) || entry.getAcceptedAt() > oldest));
+    Optional<Publication> before = journal.withKey(callerKey(), clock.instant());
     before.ifPresent(
         entry -> {
           if (!request.equals(entry.hasSave() ? entry.getSave() : entry.getRequest())) {

@@ -69,7 +69,7 @@ public final class NewDisks {
     return file.is(Trait.DISK_IMAGE) || hasDiskEnding(file.name());
   }
 
-  static boolean hasDiskEnding(String name) {
+  public static boolean hasDiskEnding(String name) {
     return DISK_ENDING.matcher(name).find();
   }
 

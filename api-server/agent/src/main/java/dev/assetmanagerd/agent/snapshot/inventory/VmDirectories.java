@@ -74,18 +74,22 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
   /** Records the pages of a save that has no owner, in each directory that it may come from. */
   public void noteRefused(SaveVmRequest save) {
 
-    for (DirectoryRecord record : List.copyOf(records.all())) {
+    for (DirectoryRecord record : List.copyOf(records.includingAbsent())) {
       if (record.getLast().getInfo().getVm().getName().equals(save.getName())
           || record.getPath().equals(save.getDirectory())) {
         try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
-          var unused =
+          if (!directory.identity().startsWith(record.getIdentity())) {
+records.doubtNextDiff(record); // the path may be another VM's by now
+continue;
+}
+var unused =
               records.recordAttempt(
                   directory,
                   record.getPath(),
                   save.getFilesList(),
                   inventory -> VmSave.request(save, Claim.getDefaultInstance(), inventory));
         } catch (IOException e) {
-          // No diff can come from a directory that cannot be read.
+          records.doubtNextDiff(record);
         }
       }
     }

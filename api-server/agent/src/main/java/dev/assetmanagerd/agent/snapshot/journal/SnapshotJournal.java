@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
+import java.time.Instant;
+import java.time.Duration;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.settings.AgentSettings;
@@ -53,6 +55,7 @@ public final class SnapshotJournal {
   private static final long MAX_PENDING_BYTES = 16 << 20;
 
   private static final int MAX_ENDED = 2048;
+private static final Duration KEY_LIFE = Duration.ofHours(1);
 
   private final JournalFiles disk;
 
@@ -69,7 +72,10 @@ public final class SnapshotJournal {
   /** The tokens by the numbers of their entries. */
   private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
 
-  private final AtomicLong ends = new AtomicLong();
+  /** Trimmed entries that still answer replays, by key. Other searches need not scan them. */
+private final Map<String, Publication> trimmed = new ConcurrentHashMap<>();
+
+private final AtomicLong ends = new AtomicLong();
 
   @GuardedBy("this")
   private long lastNumber;
@@ -166,7 +172,17 @@ public final class SnapshotJournal {
     return latest(entry -> entry.getSet().getId().equals(id));
   }
 
-  /** Empty once the snapshot has ended. */
+  /** The entry that an earlier call with this idempotency key has made. */
+public Optional<Publication> withKey(String callerKey, Instant now) {
+return callerKey.isEmpty() ? Optional.empty() : latest(entry -> entry.getCallerKey().equals(callerKey) && answersReplays(entry, now))
+.or(() -> Optional.ofNullable(trimmed.get(callerKey)).filter(entry -> answersReplays(entry, now)));
+}
+
+private static boolean answersReplays(Publication entry, Instant now) {
+return !entry.getCallerKey().isEmpty() && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
+}
+
+/** Empty once the snapshot has ended. */
   public Optional<PendingFiles> files(Publication entry) {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
@@ -357,7 +373,10 @@ public final class SnapshotJournal {
   }
 
   /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
-  public synchronized void trim() {
+  public synchronized void trim(Instant now) {
+for (Publication entry : trimmed.values()) {
+if (!answersReplays(entry, now)) { trimmed.remove(entry.getCallerKey()); disk.forget(entry.getToken()); }
+}
     Set<String> needed = new HashSet<>(files.keySet());
     pending().forEach(entry -> needed.add(entry.getParent().getPublication()));
     directories
@@ -373,9 +392,11 @@ public final class SnapshotJournal {
       int age = needed.contains(token) ? 0 : newer;
       newer += isPending(entry) ? 0 : 1;
       if (age > MAX_ENDED) {
-        order.remove(entry.getNumber());
-        entries.remove(token);
-        disk.forget(entry.getToken());
+        if (answersReplays(entry, now)) {
+trimmed.put(entry.getCallerKey(), entry.toBuilder().clearContent().clearHeaders().build());
+} else { disk.forget(token); }
+order.remove(entry.getNumber());
+entries.remove(token);
       } else if (age > MAX_PENDING_ANCESTORS && entry.hasContent()) {
         entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
       }

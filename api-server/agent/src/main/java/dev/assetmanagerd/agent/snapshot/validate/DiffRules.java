@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
@@ -56,12 +57,14 @@ record DiffRules(VmHistory history, Findings findings) {
           "files: the diff %s lacks pages that the VMM wrote for an earlier call, which was not accepted; take a full snapshot",
           name);
     }
-    if (!record.getDiffDoubt().isEmpty() && !(record.hasPrepared() && named.equals(parent))) {
+    boolean unread = record.getDiffDoubt().equals(DirectoryRecords.UNREAD);
+boolean vouchedFor = unread ? history.request().assumesConsistency() : record.hasPrepared() && named.equals(parent);
+if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
       findings.doubt(
           name,
           quoting("the diff %s may not be based on %s, because ", name, parent)
               + record.getDiffDoubt()
-              + "; take a full snapshot");
+              + "; take a full snapshot" + (unread && history.request().isByOwner() ? ". If this is still the diff of that save, set assume_consistent (--assume-consistent)" : ""));
     }
     return KnownSets.diff(file.data()).addAllParents(bases).build();
   }

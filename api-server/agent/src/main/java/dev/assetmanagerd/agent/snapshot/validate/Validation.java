@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
+import dev.assetmanagerd.manifest.FileRole;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
@@ -51,7 +52,7 @@ public final class Validation {
     SaveRequest request = history.request();
     Findings findings = new Findings();
     if (request.isByOwner()) {
-      OwnerRules.check(history.input(), findings);
+      OwnerRules.check(history, findings);
     } else {
       PublishWarnings.add(history, findings);
     }
@@ -92,7 +93,9 @@ public final class Validation {
             .putAllStaleFiles(input.staleFiles());
     for (SaveFile file : input.files()) {
       if (file.isNewTo(record)) {
-        next.removeSkippedDiffs(file.name()).clearDiffDoubt();
+        next.removeSkippedDiffs(file.name());
+// A new disk beside the old memory says nothing about the base of the next diff.
+if (file.role() != FileRole.DISK || input.vmmFiles().isEmpty()) { next.clearDiffDoubt(); }
       }
     }
     next.clearVmmSources()

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -141,17 +142,23 @@ class SnapshotJournalTest extends JournalFixture {
   }
 
   @Test
-  void trimForgetsOnlyOldEntriesThatNoPendingSaveNeeds() throws IOException {
+  void trimForgetsOnlyOldEntriesThatNoPendingSaveOrReplayNeeds() throws IOException {
     Publication parent = acceptFull(1);
     acceptDiff(2, parent.getContent());
     journal.end(parent, ended -> ended.setDurable(Asset.getDefaultInstance()));
     for (int number = 3; number <= 2052; number++) {
       Files.write(
           temp.resolve("agent/snapshots/s" + number),
-          CheckedFiles.encode(draft(number).setNumber(number).setDiscarded(true).build()));
+          CheckedFiles.encode(draft(number).setNumber(number).setDiscarded(true).setCallerKey("key" + number).setAcceptedAt(0).build()));
     }
     restart();
-    journal.trim();
+    Instant withinTheHour = Instant.ofEpochSecond(3599);
+journal.trim(withinTheHour);
+assertThat(journal.withKey("key3", withinTheHour)).map(Publication::getToken).contains("s3");
+assertThat(temp.resolve("agent/snapshots/s3")).exists();
+
+journal.trim(withinTheHour.plusSeconds(1));
+assertThat(journal.withKey("key3", withinTheHour.plusSeconds(1))).isEmpty();
     assertThat(journal.find("s3")).isEmpty();
     assertThat(temp.resolve("agent/snapshots/s3")).doesNotExist();
     assertThat(journal.find("s4").orElseThrow().hasContent()).isFalse();
