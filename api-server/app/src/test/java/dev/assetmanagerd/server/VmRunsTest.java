@@ -70,7 +70,7 @@ class VmRunsTest extends VmFixture {
         .contains("failed_precondition");
     assertThat(call(agent, "Save", "idle", ", 'ownershipToken': 'x'").body())
         .contains("invalid_argument");
-    save(agent, "idle", ", 'ownershipToken': '" + next + "'");
+    assertThat(ok(call(agent, "Save", "idle", ", 'ownershipToken': '" + next + "'")).toString()).contains(next);
   }
 
   @Test

@@ -216,7 +216,7 @@ public final class HostVms {
     SaveVmResponse.Builder response =
         SaveVmResponse.newBuilder()
             .setSaveId(entry.getToken())
-            .setOwnershipToken(OwnershipTokens.ofClaim(entry.getSet().getClaim()))
+            .setOwnershipToken(OwnershipTokens.ofRun(entry.getSet().getClaim(), entry.getRun()))
             .addAllWarnings(entry.getResponse().getWarningsList());
     if (request.getRelease()) {
       schedule.announceRelease(name).ifPresent(response::addWarnings);

@@ -19,6 +19,7 @@ import java.util.Map;
  * @param parent the id of the parent that the caller has named, or empty
  * @param requires what a host needs to resume the save; an empty value removes a default
  * @param set how the save is registered, without its files and ancestors
+ * @param run the number of the owner's run; 0 for PublishSnapshot
  */
 public record SaveRequest(
     Message call,
@@ -30,7 +31,7 @@ public record SaveRequest(
     String vmm,
     Map<String, String> requires,
     boolean packed,
-    CreateSetRequest set) {
+    CreateSetRequest set, long run) {
 
   /**
    * The adapter for PublishSnapshot, whose caller names all files. {@link VmSave} is the one for
@@ -64,7 +65,7 @@ public record SaveRequest(
         call.getMonitor(),
         call.getRequiresMap(),
         call.getPacked() || call.hasVm(),
-        set.build());
+        set.build(), /* run= */ 0);
   }
 
   /** The name of a file in the VM's directory. */

@@ -87,7 +87,7 @@ public final class VmSave {
         vmm,
         requires(options, vmm, uses.getMonitorCount() > 0),
         /* packed= */ true,
-        set.build());
+        set.build(), claim.getRun());
   }
 
   /**
