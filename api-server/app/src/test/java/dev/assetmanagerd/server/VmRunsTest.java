@@ -70,7 +70,8 @@ class VmRunsTest extends VmFixture {
         .contains("failed_precondition");
     assertThat(call(agent, "Save", "idle", ", 'ownershipToken': 'x'").body())
         .contains("invalid_argument");
-    assertThat(ok(call(agent, "Save", "idle", ", 'ownershipToken': '" + next + "'")).toString()).contains(next);
+    assertThat(ok(call(agent, "Save", "idle", ", 'ownershipToken': '" + next + "'")).toString())
+        .contains(next);
   }
 
   @Test

@@ -45,7 +45,6 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
 import java.time.Clock;
-
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
@@ -56,7 +55,7 @@ import java.util.function.Function;
  * {@link SavePipeline}. Thread-safe; blocks.
  */
 public final class SnapshotPublisher {
-  
+
   private static final String DIFF_ADVICE =
       ". If the VM runs again before this call has succeeded, take a full snapshot next";
 
@@ -149,8 +148,10 @@ public final class SnapshotPublisher {
     } catch (IOException e) {
       // The directory may have been deleted since the first call succeeded.
       Optional<Publication> earlier = repeated(call);
-if (earlier.isEmpty()) { directories.recordUnread(path, named); }
-return earlier.orElseThrow(() -> explained(e));
+      if (earlier.isEmpty()) {
+        directories.recordUnread(path, named);
+      }
+      return earlier.orElseThrow(() -> explained(e));
     } finally {
       lock.unlock();
     }

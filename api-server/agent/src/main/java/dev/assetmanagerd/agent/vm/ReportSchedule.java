@@ -31,6 +31,7 @@ record ReportSchedule(
     Executor awaited) {
   private static final Duration INTERVAL = Duration.ofSeconds(1);
   private static final Duration POLL = Duration.ofMillis(20);
+  private static final Duration AFTER_OVERLOAD = Duration.ofMillis(250);
 
   /** Clients without a deadline wait ten seconds for the whole call. */
   private static final Duration RELEASE_WAIT = Duration.ofSeconds(6);
@@ -94,8 +95,10 @@ record ReportSchedule(
 
   private boolean sendWhenIdle(String name, Deadline end) {
     Result result = send(name);
-    while (result == Result.BUSY && !end.isExpired() && !background.isShutdown()) {
-      Uninterruptibles.sleepUninterruptibly(POLL);
+    while ((result == Result.BUSY || result == Result.OVERLOADED)
+        && !end.isExpired()
+        && !background.isShutdown()) {
+      Uninterruptibles.sleepUninterruptibly(result == Result.BUSY ? POLL : AFTER_OVERLOAD);
       result = send(name);
     }
     return result == Result.SENT;

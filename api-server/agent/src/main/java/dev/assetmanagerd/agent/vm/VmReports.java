@@ -15,6 +15,7 @@ import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.ReportedSave;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Clock;
@@ -50,6 +51,8 @@ final class VmReports {
     SENT,
     /** A call is working on the VM. */
     BUSY,
+    /** The node has no room for the call, as when many prepares wait for releases. */
+    OVERLOADED,
     FAILED
   }
 
@@ -138,14 +141,15 @@ final class VmReports {
     try {
       return send(name);
     } catch (IOException | StatusRuntimeException e) {
+      boolean overloaded = Status.fromThrowable(e).getCode() == Status.Code.RESOURCE_EXHAUSTED;
       if (e instanceof StatusRuntimeException error
           && !CallFailure.of(error).isNodeFailure()
-          && !CallFailure.of(error).isOverload()) {
+          && !overloaded) {
         refused.put(name, name); // as by a cluster below format level 8
       }
       log.atLevel(e instanceof IOException || ApiErrors.isDataLoss(e) ? Level.WARN : Level.DEBUG)
           .log("the cluster has not taken the state of the VM {}: {}", name, e.getMessage());
-      return Result.FAILED;
+      return overloaded ? Result.OVERLOADED : Result.FAILED;
     }
   }
 
@@ -177,7 +181,7 @@ final class VmReports {
     }
   }
 
-  /** Relocks whether nothing more will happen by itself. */
+  /** Returns whether nothing more will happen by itself. */
   private boolean report(HostState plain) throws IOException {
     String name = plain.getName();
     List<Publication> pending = journal.pendingOf(name);

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.snapshot;
 
-import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.agent.snapshot.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -37,45 +37,46 @@ class AbsentDirectoryTest extends SaveFixture {
   }
 
   @Test
-void diffAfterASaveThatFoundOnlyTheMountPointIsRejected() throws IOException {
-Files.createDirectory(vm);
-assertThatThrownBy(() -> save(paused("saved", true))).isInstanceOf(IOException.class);
-Files.delete(vm);
-Files.move(home.resolve("away"), vm);
-restart();
+  void diffAfterASaveThatFoundOnlyTheMountPointIsRejected() throws IOException {
+    Files.createDirectory(vm);
+    assertThatThrownBy(() -> save(paused("saved", true))).isInstanceOf(IOException.class);
+    Files.delete(vm);
+    Files.move(home.resolve("away"), vm);
+    restart();
 
-assertNextDiffIsRejected();
-pauseFull();
-save(paused());
-pause(1);
-assertThat(warnings(save(paused("saved", true)))).isEmpty();
-}
+    assertNextDiffIsRejected();
+    pauseFull();
+    save(paused());
+    pause(1);
+    assertThat(warnings(save(paused("saved", true)))).isEmpty();
+  }
 
-@Test
-void callerCanVouchForTheDiffThatCouldNotBeRead() throws IOException {
-new VmDirectories(records, placement).noteRefused(paused("saved", true).build());
-Files.move(home.resolve("away"), vm);
+  @Test
+  void callerCanVouchForTheDiffThatCouldNotBeRead() throws IOException {
+    new VmDirectories(records, placement).noteRefused(paused("saved", true).build());
+    Files.move(home.resolve("away"), vm);
 
-assertNextDiffIsRejected();
-assertThat(warnings(save(paused("saved", true).setAssumeConsistent(true)))).isEmpty();
-}
+    assertNextDiffIsRejected();
+    assertThat(warnings(save(paused("saved", true).setAssumeConsistent(true)))).isEmpty();
+  }
 
-@Test
-void newDiskBesideTheOldMemoryDoesNotEndTheDoubt() throws IOException {
-records.recordUnread(vm.toString(), paused().getFilesList());
-Files.move(home.resolve("away"), vm);
-write("data.raw", "data");
-save(paused().setAssumeConsistent(true));
+  @Test
+  void newDiskBesideTheOldMemoryDoesNotEndTheDoubt() throws IOException {
+    records.recordUnread(vm.toString(), paused().getFilesList());
+    Files.move(home.resolve("away"), vm);
+    write("data.raw", "data");
+    save(paused().setAssumeConsistent(true));
 
-assertNextDiffIsRejected();
-}
+    assertNextDiffIsRejected();
+  }
 
-private void assertNextDiffIsRejected() throws IOException {
-pause(2);
-assertThatThrownBy(() -> save(paused("saved", true))).hasMessageContaining("could not read the directory");
-}
+  private void assertNextDiffIsRejected() throws IOException {
+    pause(2);
+    assertThatThrownBy(() -> save(paused("saved", true)))
+        .hasMessageContaining("could not read the directory");
+  }
 
-@Test
+  @Test
   void laterDeletionsDisplaceTheRecordUnlessItOwnsAVm() {
     for (boolean owner : List.of(true, false)) {
       records.put(

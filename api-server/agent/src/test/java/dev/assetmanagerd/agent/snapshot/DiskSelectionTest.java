@@ -196,26 +196,29 @@ class DiskSelectionTest extends SaveFixture {
   }
 
   @ParameterizedTest
-@ValueSource(strings = {"app-state.raw", "ram.img"})
-void diskWithoutAHeaderThatSoundsLikeMemoryOrStateMustBeDeclared(String name) throws IOException {
-write(name, "data");
-assertThatThrownBy(() -> save(stopped().addFiles(file(name)))).hasMessageContaining("--disk");
-pauseFull();
-assertThatThrownBy(() -> save(paused().addFiles(file(name)))).hasMessageContaining("--disk");
+  @ValueSource(strings = {"app-state.raw", "ram.img"})
+  void diskWithoutAHeaderThatSoundsLikeMemoryOrStateMustBeDeclared(String name) throws IOException {
+    write(name, "data");
+    assertThatThrownBy(() -> save(stopped().addFiles(file(name)))).hasMessageContaining("--disk");
+    pauseFull();
+    assertThatThrownBy(() -> save(paused().addFiles(file(name)))).hasMessageContaining("--disk");
 
-assertThat(warnings(save(paused().addFiles(file(name).setDisk(true))))).isEmpty();
-}
+    assertThat(warnings(save(paused().addFiles(file(name).setDisk(true))))).isEmpty();
+  }
 
-@Test
-void secondStateFileOfAnotherVmmGetsAWarning() throws IOException {
-prepare("another VMM");
-write("app-state.raw", "data");
-pauseFull();
+  @Test
+  void secondStateFileOfAnotherVmmGetsAWarning() throws IOException {
+    prepare("another VMM");
+    write("app-state.raw", "data");
+    pauseFull();
 
-assertThat(warnings(save(paused().addFiles(file("app-state.raw"))))).singleElement().asString().contains("app-state.raw", "counts as memory or state");
-}
+    assertThat(warnings(save(paused().addFiles(file("app-state.raw")))))
+        .singleElement()
+        .asString()
+        .contains("app-state.raw", "counts as memory or state");
+  }
 
-@Test
+  @Test
   void saveThatOnlyDropsTheMemorySaysSo() throws IOException {
     pauseFull();
     String withMemory = save(paused()).getToken();

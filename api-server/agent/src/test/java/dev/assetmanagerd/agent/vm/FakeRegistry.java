@@ -26,6 +26,7 @@ final class FakeRegistry implements Ownership.Registry {
   boolean reachable = true;
   boolean olderNode;
   boolean losesAnswers;
+  boolean overloadedOnce;
 
   void forceRelease() {
     ended.add(claim);
@@ -55,6 +56,10 @@ final class FakeRegistry implements Ownership.Registry {
   public SyncVmResponse send(HostState state) {
     if (!reachable) {
       throw ApiErrors.unavailable("outage");
+    }
+    if (overloadedOnce) {
+      overloadedOnce = false;
+      throw ApiErrors.resourceExhausted("too many calls wait");
     }
     received.add(state);
     exists |= state.getStep() == HostState.Step.STEP_ADOPT;

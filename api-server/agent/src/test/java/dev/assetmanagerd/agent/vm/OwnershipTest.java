@@ -197,7 +197,7 @@ class OwnershipTest extends OwnershipFixture {
   }
 
   @Test
-  void releaseIsAnnouncedWhileTheBackgroundThreadsAreBusy() throws Exception {
+  void releaseIsAnnouncedWhileTheBackgroundThreadsAndTheNodeAreBusy() throws Exception {
     ScheduledExecutorService background = Threads.timer("busy");
     try {
       background.execute(
@@ -212,6 +212,7 @@ class OwnershipTest extends OwnershipFixture {
       cluster.reachable = false;
       assertThat(schedule.announceRelease("vm").orElseThrow()).contains("vm wait vm");
       cluster.reachable = true;
+      cluster.overloadedOnce = true;
       assertThat(schedule.announceRelease("vm")).isEmpty();
       assertThat(cluster.vm.getOwner().getReleasing()).isTrue();
     } finally {

@@ -63,8 +63,8 @@ public final class DirectoryRecords {
 
   private static final String REBOOTED = "the host has rebooted";
 
-/** The only doubt about a diff that a caller can rule out: by keeping the VM paused. */
-public static final String UNREAD = "an earlier save could not read the directory";
+  /** The only doubt about a diff that a caller can rule out: by keeping the VM paused. */
+  public static final String UNREAD = "an earlier save could not read the directory";
 
   private final Path root;
   private final Placement placement;
@@ -176,9 +176,9 @@ public static final String UNREAD = "an earlier save could not read the director
       Function<Inventory, SaveRequest> adapter)
       throws IOException {
     // The VM's directory may be unmounted, so that the path leads to another one.
-String identity = directory.identity();
-recordUnread(path, named, record -> !identity.startsWith(record.getIdentity()));
-while (true) {
+    String identity = directory.identity();
+    recordUnread(path, named, record -> !identity.startsWith(record.getIdentity()));
+    while (true) {
       Optional<DirectoryRecord> before = find(directory);
       Inventory inventory =
           Inventory.read(
@@ -196,25 +196,32 @@ while (true) {
   }
 
   /** Records an attempt whose files could not be read. The next diff may lack any of its pages. */
-public void recordUnread(String path, List<SnapshotFile> named) {
-recordUnread(path, named, record -> true);
-}
+  public void recordUnread(String path, List<SnapshotFile> named) {
+    recordUnread(path, named, record -> true);
+  }
 
-private void recordUnread(String path, List<SnapshotFile> named, Predicate<DirectoryRecord> unread) {
-if (named.stream().allMatch(SnapshotFile::getDisk)) { return; }
-Path directory = Path.of(path);
-records.values().stream().filter(record -> directory.equals(Path.of(record.getPath()))).filter(unread).forEach(this::doubtNextDiff);
-}
+  private void recordUnread(
+      String path, List<SnapshotFile> named, Predicate<DirectoryRecord> unread) {
+    if (named.stream().allMatch(SnapshotFile::getDisk)) {
+      return;
+    }
+    Path directory = Path.of(path);
+    records.values().stream()
+        .filter(record -> directory.equals(Path.of(record.getPath())))
+        .filter(unread)
+        .forEach(this::doubtNextDiff);
+  }
 
-void doubtNextDiff(DirectoryRecord found) {
-DirectoryRecord record = found;
-while (record != null && record.getDiffDoubt().isEmpty()
- && !putIf(record.toBuilder().setDiffDoubt(UNREAD).build(), Optional.of(record)::equals)) {
-record = records.get(record.getIdentity());
-}
-}
+  void doubtNextDiff(DirectoryRecord found) {
+    DirectoryRecord record = found;
+    while (record != null
+        && record.getDiffDoubt().isEmpty()
+        && !putIf(record.toBuilder().setDiffDoubt(UNREAD).build(), Optional.of(record)::equals)) {
+      record = records.get(record.getIdentity());
+    }
+  }
 
-/** The records of the directories that were there at the last sweep. */
+  /** The records of the directories that were there at the last sweep. */
   public Collection<DirectoryRecord> all() {
     return Collections2.filter(
         records.values(), record -> !absent.containsKey(record.getIdentity()));

@@ -31,7 +31,8 @@ public record SaveRequest(
     String vmm,
     Map<String, String> requires,
     boolean packed,
-    CreateSetRequest set, long run) {
+    CreateSetRequest set,
+    long run) {
 
   /**
    * The adapter for PublishSnapshot, whose caller names all files. {@link VmSave} is the one for
@@ -65,7 +66,8 @@ public record SaveRequest(
         call.getMonitor(),
         call.getRequiresMap(),
         call.getPacked() || call.hasVm(),
-        set.build(), /* run= */ 0);
+        set.build(),
+        /* run= */ 0);
   }
 
   /** The name of a file in the VM's directory. */

@@ -79,10 +79,10 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
           || record.getPath().equals(save.getDirectory())) {
         try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
           if (!directory.identity().startsWith(record.getIdentity())) {
-records.doubtNextDiff(record); // the path may be another VM's by now
-continue;
-}
-var unused =
+            records.doubtNextDiff(record); // the path may be another VM's by now
+            continue;
+          }
+          var unused =
               records.recordAttempt(
                   directory,
                   record.getPath(),

@@ -87,7 +87,8 @@ public final class VmSave {
         vmm,
         requires(options, vmm, uses.getMonitorCount() > 0),
         /* packed= */ true,
-        set.build(), claim.getRun());
+        set.build(),
+        claim.getRun());
   }
 
   /**

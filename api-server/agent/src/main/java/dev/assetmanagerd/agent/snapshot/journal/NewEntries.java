@@ -43,7 +43,8 @@ public final class NewEntries {
     if (request.call() instanceof SaveVmRequest save) {
       // The stored format describes both kinds of call in this field.
       entry
-          .setSave(save).setRun(request.run())
+          .setSave(save)
+          .setRun(request.run())
           .getRequestBuilder()
           .setDirectory(request.directory())
           .setVm(set.getVm())

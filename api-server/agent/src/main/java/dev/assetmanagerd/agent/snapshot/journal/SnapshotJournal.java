@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
-import java.time.Instant;
-import java.time.Duration;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.settings.AgentSettings;
@@ -24,6 +22,8 @@ import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -55,7 +55,7 @@ public final class SnapshotJournal {
   private static final long MAX_PENDING_BYTES = 16 << 20;
 
   private static final int MAX_ENDED = 2048;
-private static final Duration KEY_LIFE = Duration.ofHours(1);
+  private static final Duration KEY_LIFE = Duration.ofHours(1);
 
   private final JournalFiles disk;
 
@@ -73,9 +73,9 @@ private static final Duration KEY_LIFE = Duration.ofHours(1);
   private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
 
   /** Trimmed entries that still answer replays, by key. Other searches need not scan them. */
-private final Map<String, Publication> trimmed = new ConcurrentHashMap<>();
+  private final Map<String, Publication> trimmed = new ConcurrentHashMap<>();
 
-private final AtomicLong ends = new AtomicLong();
+  private final AtomicLong ends = new AtomicLong();
 
   @GuardedBy("this")
   private long lastNumber;
@@ -173,16 +173,22 @@ private final AtomicLong ends = new AtomicLong();
   }
 
   /** The entry that an earlier call with this idempotency key has made. */
-public Optional<Publication> withKey(String callerKey, Instant now) {
-return callerKey.isEmpty() ? Optional.empty() : latest(entry -> entry.getCallerKey().equals(callerKey) && answersReplays(entry, now))
-.or(() -> Optional.ofNullable(trimmed.get(callerKey)).filter(entry -> answersReplays(entry, now)));
-}
+  public Optional<Publication> withKey(String callerKey, Instant now) {
+    return callerKey.isEmpty()
+        ? Optional.empty()
+        : latest(entry -> entry.getCallerKey().equals(callerKey) && answersReplays(entry, now))
+            .or(
+                () ->
+                    Optional.ofNullable(trimmed.get(callerKey))
+                        .filter(entry -> answersReplays(entry, now)));
+  }
 
-private static boolean answersReplays(Publication entry, Instant now) {
-return !entry.getCallerKey().isEmpty() && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
-}
+  private static boolean answersReplays(Publication entry, Instant now) {
+    return !entry.getCallerKey().isEmpty()
+        && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
+  }
 
-/** Empty once the snapshot has ended. */
+  /** Empty once the snapshot has ended. */
   public Optional<PendingFiles> files(Publication entry) {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
@@ -374,9 +380,12 @@ return !entry.getCallerKey().isEmpty() && (isPending(entry) || entry.getAccepted
 
   /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
   public synchronized void trim(Instant now) {
-for (Publication entry : trimmed.values()) {
-if (!answersReplays(entry, now)) { trimmed.remove(entry.getCallerKey()); disk.forget(entry.getToken()); }
-}
+    for (Publication entry : List.copyOf(trimmed.values())) {
+      if (!answersReplays(entry, now)) {
+        trimmed.remove(entry.getCallerKey());
+        disk.forget(entry.getToken());
+      }
+    }
     Set<String> needed = new HashSet<>(files.keySet());
     pending().forEach(entry -> needed.add(entry.getParent().getPublication()));
     directories
@@ -393,10 +402,13 @@ if (!answersReplays(entry, now)) { trimmed.remove(entry.getCallerKey()); disk.fo
       newer += isPending(entry) ? 0 : 1;
       if (age > MAX_ENDED) {
         if (answersReplays(entry, now)) {
-trimmed.put(entry.getCallerKey(), entry.toBuilder().clearContent().clearHeaders().build());
-} else { disk.forget(token); }
-order.remove(entry.getNumber());
-entries.remove(token);
+          trimmed.put(
+              entry.getCallerKey(), entry.toBuilder().clearContent().clearHeaders().build());
+        } else {
+          disk.forget(token);
+        }
+        order.remove(entry.getNumber());
+        entries.remove(token);
       } else if (age > MAX_PENDING_ANCESTORS && entry.hasContent()) {
         entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
       }

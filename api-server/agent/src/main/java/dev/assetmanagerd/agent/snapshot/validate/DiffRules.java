@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
-import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -58,13 +58,19 @@ record DiffRules(VmHistory history, Findings findings) {
           name);
     }
     boolean unread = record.getDiffDoubt().equals(DirectoryRecords.UNREAD);
-boolean vouchedFor = unread ? history.request().assumesConsistency() : record.hasPrepared() && named.equals(parent);
-if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
+    boolean vouchedFor =
+        unread
+            ? history.request().assumesConsistency()
+            : record.hasPrepared() && named.equals(parent);
+    if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
       findings.doubt(
           name,
           quoting("the diff %s may not be based on %s, because ", name, parent)
               + record.getDiffDoubt()
-              + "; take a full snapshot" + (unread && history.request().isByOwner() ? ". If this is still the diff of that save, set assume_consistent (--assume-consistent)" : ""));
+              + "; take a full snapshot"
+              + (unread && history.request().isByOwner()
+                  ? ". If this is still the diff of that save, set assume_consistent (--assume-consistent)"
+                  : ""));
     }
     return KnownSets.diff(file.data()).addAllParents(bases).build();
   }

@@ -1,8 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
-import dev.assetmanagerd.agent.snapshot.inventory.NewDisks;
-import io.grpc.StatusRuntimeException;
-import java.util.List;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
@@ -10,6 +7,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.FileFacts;
 import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.inventory.NewDisks;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -21,18 +19,20 @@ import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import io.grpc.StatusRuntimeException;
+import java.util.List;
 
 /** The rules that apply only to SaveVm, where the agent chooses most of the files. */
 final class OwnerRules {
   private OwnerRules() {}
 
   static void check(VmHistory history, Findings findings) {
-SaveInput input = history.input();
+    SaveInput input = history.input();
     input.with(FileRole.DISK).forEach(disk -> checkDeclaredDisk(disk, input.inventory()));
     warnOfLeftOutDisks(input, findings);
     input.inventory().files().values().forEach(file -> checkNotLost(file, input));
     input.files().forEach(file -> check(file, input.record()));
-checkGuessedRoles(history, findings);
+    checkGuessedRoles(history, findings);
     if (input.vmmFiles().isEmpty()) {
       warnIfOnlyMemoryIsDropped(input, findings);
       for (String name : input.inventory().unsavedStates()) {
@@ -69,26 +69,42 @@ checkGuessedRoles(history, findings);
   }
 
   /** A disk such as "app-state.raw" that counts as memory or state is dropped at the next boot. */
-private static void checkGuessedRoles(VmHistory history, Findings findings) {
-SaveInput input = history.input();
-List<SaveFile> files = input.vmmFiles().stream().filter(file -> !NewDisks.isAuxiliary(file.name())).toList();
-for (SaveFile file : files) {
-String name = file.name();
-boolean completesSnapshot = input.with(file.role()).size() < input.vmmFiles().size()
- && files.stream().filter(other -> other.role() == file.role()).count() == 1;
-boolean singleWord = name.chars().allMatch(Character::isLetter);
-if (completesSnapshot || singleWord || file.isDiff() || file.source().is(Trait.QEMU_STATE) || input.inventory().vmmFiles().contains(name)) { continue; }
-// Firecracker writes exactly one memory file and one state file.
-if (history.isFirecracker() && NewDisks.hasDiskEnding(name)) { throw unknownRole(name); }
-findings.warn(quoting("%s counts as memory or state because of its name, so a save of only the disks drops it. If it is a disk, rename it and declare it (--disk)", name));
-}
-}
+  private static void checkGuessedRoles(VmHistory history, Findings findings) {
+    SaveInput input = history.input();
+    List<SaveFile> files =
+        input.vmmFiles().stream().filter(file -> !NewDisks.isAuxiliary(file.name())).toList();
+    for (SaveFile file : files) {
+      String name = file.name();
+      boolean completesSnapshot =
+          input.with(file.role()).size() < input.vmmFiles().size()
+              && files.stream().filter(other -> other.role() == file.role()).count() == 1;
+      boolean singleWord = name.chars().allMatch(Character::isLetter);
+      if (completesSnapshot
+          || singleWord
+          || file.isDiff()
+          || file.source().is(Trait.QEMU_STATE)
+          || input.inventory().vmmFiles().contains(name)) {
+        continue;
+      }
+      // Firecracker writes exactly one memory file and one state file.
+      if (history.isFirecracker() && NewDisks.hasDiskEnding(name)) {
+        throw unknownRole(name);
+      }
+      findings.warn(
+          quoting(
+              "%s counts as memory or state because of its name, so a save of only the disks drops it. If it is a disk, rename it and declare it (--disk)",
+              name));
+    }
+  }
 
-private static StatusRuntimeException unknownRole(String name) {
-return ApiErrors.invalid("files", name, "may be memory, state or a disk; call it memory or state, with this file as its source, or declare it as a disk (--disk)");
-}
+  private static StatusRuntimeException unknownRole(String name) {
+    return ApiErrors.invalid(
+        "files",
+        name,
+        "may be memory, state or a disk; call it memory or state, with this file as its source, or declare it as a disk (--disk)");
+  }
 
-/** The caller may only have meant to release a paused VM that it has saved already. */
+  /** The caller may only have meant to release a paused VM that it has saved already. */
   private static void warnIfOnlyMemoryIsDropped(SaveInput input, Findings findings) {
     KnownSet last = input.record().getLast();
     if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty()

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
-import dev.assetmanagerd.manifest.FileRole;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
@@ -9,6 +8,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -94,8 +94,10 @@ public final class Validation {
     for (SaveFile file : input.files()) {
       if (file.isNewTo(record)) {
         next.removeSkippedDiffs(file.name());
-// A new disk beside the old memory says nothing about the base of the next diff.
-if (file.role() != FileRole.DISK || input.vmmFiles().isEmpty()) { next.clearDiffDoubt(); }
+        // A new disk beside the old memory says nothing about the base of the next diff.
+        if (file.role() != FileRole.DISK || input.vmmFiles().isEmpty()) {
+          next.clearDiffDoubt();
+        }
       }
     }
     next.clearVmmSources()

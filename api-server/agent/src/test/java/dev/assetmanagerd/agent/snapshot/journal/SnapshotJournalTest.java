@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
-import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,6 +12,7 @@ import dev.assetmanagerd.set.v1.PendingSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -149,16 +149,22 @@ class SnapshotJournalTest extends JournalFixture {
     for (int number = 3; number <= 2052; number++) {
       Files.write(
           temp.resolve("agent/snapshots/s" + number),
-          CheckedFiles.encode(draft(number).setNumber(number).setDiscarded(true).setCallerKey("key" + number).setAcceptedAt(0).build()));
+          CheckedFiles.encode(
+              draft(number)
+                  .setNumber(number)
+                  .setDiscarded(true)
+                  .setCallerKey("key" + number)
+                  .setAcceptedAt(0)
+                  .build()));
     }
     restart();
     Instant withinTheHour = Instant.ofEpochSecond(3599);
-journal.trim(withinTheHour);
-assertThat(journal.withKey("key3", withinTheHour)).map(Publication::getToken).contains("s3");
-assertThat(temp.resolve("agent/snapshots/s3")).exists();
+    journal.trim(withinTheHour);
+    assertThat(journal.withKey("key3", withinTheHour)).map(Publication::getToken).contains("s3");
+    assertThat(temp.resolve("agent/snapshots/s3")).exists();
 
-journal.trim(withinTheHour.plusSeconds(1));
-assertThat(journal.withKey("key3", withinTheHour.plusSeconds(1))).isEmpty();
+    journal.trim(withinTheHour.plusSeconds(1));
+    assertThat(journal.withKey("key3", withinTheHour.plusSeconds(1))).isEmpty();
     assertThat(journal.find("s3")).isEmpty();
     assertThat(temp.resolve("agent/snapshots/s3")).doesNotExist();
     assertThat(journal.find("s4").orElseThrow().hasContent()).isFalse();
