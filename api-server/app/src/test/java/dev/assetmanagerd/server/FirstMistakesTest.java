@@ -253,6 +253,18 @@ class FirstMistakesTest extends VmFixture {
   }
 
   @Test
+  void aSuggestedDirectoryStillSuitsTheJailer() throws Exception {
+    newVm("jailed");
+    String jail = "firecracker/j/root";
+    follow(6, a.api, "vm prepare jailed --target " + directory.resolve("outside/" + jail));
+    Files.writeString(vm(a, jail + "/rootfs.ext4"), "was saved");
+    run(a.api, "vm save jailed");
+    follow(5, a.api, "vm prepare jailed --target " + vm(a, jail));
+
+    assertThat(vm(a, "firecracker/j-2/root/rootfs.ext4")).hasContent("was saved");
+  }
+
+  @Test
   void onlyASavedVmHasASaveTime() {
     newVm("fresh");
     assertThat(run(node, "vm list fresh --owned=false -o csv")).contains("fresh,free,,,");

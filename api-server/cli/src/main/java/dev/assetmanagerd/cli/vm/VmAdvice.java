@@ -64,11 +64,19 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
 
   /** An agent does not overwrite a directory with unsaved changes. */
   private static String unusedBeside(Path directory) {
+    if (isJail(directory)) {
+      return unusedBeside(directory.resolve("..").normalize()) + "/root";
+    }
     int number = 2;
     while (Files.exists(Path.of(directory + "-" + number))) {
       number++;
     }
     return directory + "-" + number;
+  }
+
+  /** Firecracker's jailer works only in JAILS/PROGRAM/ID/root, so advice must keep that form. */
+  private static boolean isJail(Path directory) {
+    return directory.toString().matches(".*/[^/]*firecracker[^/]*/[^/]+/root");
   }
 
   /** Keeps the target if it belongs to an agent on another port, and otherwise proposes one. */
@@ -82,6 +90,8 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
                 + typed.with("--endpoint", endpointOf(agent)));
       }
     }
+    int depth = target.getNameCount();
+    String below = isJail(target) ? target.subpath(depth - 3, depth).toString() : name();
     return agents.stream()
         .filter(
             agent -> calledANode() || message().contains(agent.getPrepareRootsList().toString()))
@@ -89,7 +99,7 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
         .map(
             agent ->
                 "To use an allowed directory, run: "
-                    + typed.with("--target", directoryAt(agent), "--endpoint", endpointOf(agent)));
+                    + typed.with("--target", directoryAt(agent, below), "--endpoint", endpointOf(agent)));
   }
 
   private Optional<String> afterSave() {
@@ -112,7 +122,7 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
                 "prepare",
                 name(),
                 "--target",
-                directoryAt(agent),
+                directoryAt(agent, name()),
                 "--endpoint",
                 endpointOf(agent)));
   }
@@ -185,8 +195,8 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
     return agent.getApiPort() == client.lastEndpoint().port();
   }
 
-  private String directoryAt(Agent agent) {
-    return agent.getPrepareRootsCount() == 0 ? "DIR" : agent.getPrepareRoots(0) + "/" + name();
+  private static String directoryAt(Agent agent, String below) {
+    return agent.getPrepareRootsCount() == 0 ? "DIR" : agent.getPrepareRoots(0) + "/" + below;
   }
 
   private String endpointOf(Owner owner) {
