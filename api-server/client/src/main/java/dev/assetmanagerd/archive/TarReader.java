@@ -66,7 +66,7 @@ public final class TarReader {
 
     /** The name of the entry that a hard or symbolic link points to. */
     String target() {
-      return decoded(type == '1' ? link : path + "/../" + link);
+      return decoded(type == '1' || link.startsWith("/") ? link : path + "/../" + link);
     }
 
     private static String decoded(String bytes) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Which member of an archive is imported. The source is "in", and the right disk is "wanted". */
 class ArchiveMembersTest {
   @TempDir Path directory;
+  private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   private void make(String script) throws Exception {
     TestShell.run(
@@ -35,6 +37,7 @@ class ArchiveMembersTest {
   @CanIgnoreReturnValue
   private List<String> importWanted(String image, String disk, String platform) throws IOException {
     try (ImportedFile file = new ImportedFile(directory, image, disk, platform)) {
+      file.expect(type);
       file.fetch(directory.resolve("in").toString());
       var unused = file.convert();
       assertThat(file.path()).hasSameBinaryContentAs(directory.resolve("wanted"));
@@ -64,6 +67,8 @@ class ArchiveMembersTest {
       value = {
         "cp wanted boot/system.img; cp other data.img; tar -cf in boot data.img | 2 disks",
         "echo 070701 >pxe-initrd.img; tar -cf in pxe-initrd.img wanted | --disk wanted",
+        "(echo 070701; seq 99999) >initrd.img; tar -cf in initrd.img wanted | --disk wanted",
+        "echo 070701 >pxe.img; mkdir -p r/bin; touch r/bin/sh; tar -cf in pxe.img r | tar -C ./r/",
         "cp README boot/initramfs-6.img; tar -cf in boot README | no file that is named like a disk",
         "mkdir -p r/etc; touch r/etc/passwd; image r/app:1 other; tar -cf in r | a root file system must",
         "mkdir -p r/bin; ln -s dash r/bin/sh; cp other r/d.img; tar -cf in r README | a root file system must"
@@ -74,11 +79,58 @@ class ArchiveMembersTest {
     assertThatThrownBy(() -> importWanted("", "", "")).hasMessageContaining(words);
   }
 
-  @Test
-  void aLargerFileThatIsLeftOutIsNamed() throws Exception {
-    make("cp wanted seed.img; tar -cf in seed.img other");
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "cp other x | --disk x",
+        "seq 99999 >x | --disk x",
+        "mke2fs -q x 128k | --disk x",
+        "tar -czf x README | --disk x",
+        "mkdir -p x/bin; touch x/bin/sh | tar -C ./x/",
+        "image x:1 README | an OCI directory"
+      })
+  void anImageOrALargerFileThatIsLeftOutIsNamed(String making, String words) throws Exception {
+    make(making + "; cp wanted data.img; tar -cf in data.img x");
 
-    assertThat(importWanted("", "", "")).singleElement().asString().contains("--disk other");
+    assertThat(importWanted("", "", "")).singleElement().asString().contains(words);
+    assertThat(importWanted("", "data.img", "")).isEmpty();
+  }
+
+  @Test
+  void theExportOfAContainerWithoutAShellIsARootFileSystem() throws Exception {
+    make("touch .dockerenv etc/hosts app; tar -cf in .dockerenv etc app");
+
+    try (ImportedFile file = new ImportedFile(directory, "", "", "")) {
+      file.fetch(directory.resolve("in").toString());
+      var unused = file.convert();
+      assertThat(file.isContainerImage()).isTrue();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"other", "etc/passwd", "manifest.json"})
+  void anInitrdIsTakenIfItsTypeIsGiven(String beside) throws Exception {
+    make(
+        "echo 070701 | tee wanted >boot/initrd.img; touch %1$s; tar -cf in boot %1$s"
+            .formatted(beside));
+    type = AssetType.ASSET_TYPE_INITRD;
+
+    assertThat(importWanted("", "", "")).isEmpty();
+  }
+
+  @Test
+  void anInitrdMayBeSmallerThanItsKernel() throws Exception {
+    make("echo 070701 | tee wanted >initrd.img; seq 99 >vmlinuz; tar -cf in initrd.img vmlinuz");
+
+    assertThat(importWanted("", "", "")).singleElement().asString().contains("--disk vmlinuz");
+  }
+
+  @Test
+  void anAbsoluteLinkStartsAtTheTopOfTheArchive() throws Exception {
+    make("cp other boot/wanted; ln -s /wanted boot/current; tar -cf in boot wanted");
+
+    assertThat(importWanted("", "boot/current", "")).isEmpty();
   }
 
   @Test

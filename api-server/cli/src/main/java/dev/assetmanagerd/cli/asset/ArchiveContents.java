@@ -101,6 +101,16 @@ record ArchiveContents(Archive archive) {
     return Optional.of(new ImageLayout(archive, directories.get(0)));
   }
 
+  static boolean isBootFile(AssetType type) {
+    return type == AssetType.ASSET_TYPE_KERNEL || type == AssetType.ASSET_TYPE_INITRD;
+  }
+
+  /** Returns the only file with a suffix such as .img, whatever it contains. */
+  Optional<String> onlyFileWithDiskSuffix() {
+    List<String> found = names().stream().filter(DISK.asMatchPredicate()).toList();
+    return found.size() == 1 ? Optional.of(found.get(0)) : Optional.empty();
+  }
+
   /** Returns the name of the only disk, or of the only file, which may be another archive. */
   String onlyDisk(Consumer<String> warnings) throws IOException {
     if (names().size() == 1) {
@@ -114,9 +124,9 @@ record ArchiveContents(Archive archive) {
           "a root file system must be at the top of a tar archive; unpack this one as root (a tar archive with `--numeric-owner --xattrs-include='*'`), and run "
               + packingCommand("./" + root.get()));
     }
-    String largest = largestOf(Iterables.concat(disks, names()));
-    if (disks.isEmpty() && DISK.matcher(largest).matches() && !largest.contains("boot/")) {
-      return largest; // an initrd with a checksum file, for example
+    if (disks.isEmpty()) {
+      // An initrd with a checksum file, for example.
+      disks = onlyFileWithDiskSuffix().filter(name -> !name.contains("boot/")).stream().toList();
     }
     if (disks.size() != 1) {
       throw ImportedFile.refused(
@@ -127,18 +137,45 @@ record ArchiveContents(Archive archive) {
               + choices());
     }
     String disk = disks.get(0);
-    if (!largest.equals(disk)) {
+    Optional<String> other = otherImageThan(disk, root);
+    if (other.isPresent()) {
       String doubt =
-          "only %s is named like a disk, but the archive has a larger file; pick one with %s"
-              .formatted(Choices.quoted(disk), Choices.of("--disk", List.of(largest, disk)));
-      AssetType type = ImageContent.of(head(file(disk))).type();
-      if ((type == AssetType.ASSET_TYPE_KERNEL || type == AssetType.ASSET_TYPE_INITRD)
-          && isDisk(file(largest))) {
+          "%s is named like a disk, but the archive also has %s. Otherwise add %s"
+              .formatted(Choices.quoted(disk), other.get(), Choices.of("--disk", disks));
+      if (isBootFile(ImageContent.of(head(file(disk))).type())) {
         throw ImportedFile.refused(doubt);
       }
       warnings.accept(doubt);
+      return disk;
     }
+    String largest = largestOf(Iterables.concat(disks, names()));
+    names().stream()
+        .filter(name -> !name.equals(disk))
+        .filter(name -> name.equals(largest) || ImageContent.of(head(file(name))).needsImport())
+        .findFirst()
+        .map(name -> Choices.of("--disk", List.of(name, disk)))
+        .ifPresent(
+            options ->
+                warnings.accept(
+                    "only %s is named like a disk, but the archive has a larger file or another archive; pick one with %s"
+                        .formatted(Choices.quoted(disk), options)));
     return disk;
+  }
+
+  /** Describes what else the user may have meant, whatever its name and size, and how to get it. */
+  private Optional<String> otherImageThan(String disk, Optional<String> root) {
+    if (root.isPresent()) {
+      return Optional.of(
+          "a root file system; for that, unpack the archive as root and run "
+              + packingCommand("./" + root.get()));
+    }
+    if (names().stream().anyMatch(name -> ("/" + name).endsWith("/oci-layout"))) {
+      return Optional.of("an OCI directory; for that, unpack the archive and import the directory");
+    }
+    return names().stream()
+        .filter(name -> !name.equals(disk) && isDisk(file(name)))
+        .findFirst()
+        .map(name -> "another disk; for that, add " + Choices.of("--disk", List.of(name)));
   }
 
   /** Returns the first of the largest files, or the empty name. */

@@ -85,6 +85,7 @@ final class AssetImportCommand extends ImageCommand {
     }
     try (ImportedFile file =
         new ImportedFile(temporary, imageName, diskPath, request("").getPlatform())) {
+      file.expect(type);
       file.fetch(source);
       if (!wanted.isEmpty()) {
         require(

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.io.ByteSource;
 import com.google.common.io.ByteStreams;
 import com.google.common.io.MoreFiles;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.archive.Archive;
 import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.archive.TarIndex;
@@ -62,6 +63,7 @@ final class ImportedFile implements Closeable {
   private boolean temporary;
   private boolean container;
   private boolean containerDisk;
+  private boolean wantsBootFile;
 
   /**
    * The image, the disk and the platform pick one of several, and may be empty.
@@ -143,6 +145,11 @@ final class ImportedFile implements Closeable {
           Table.shown(source)
               + " is not a readable file; use \"asset pull\" for an image in a container registry");
     }
+  }
+
+  /** A user who asks for a kernel or an initrd gets it even if its archive also has an image. */
+  void expect(AssetType type) {
+    wantsBootFile = ArchiveContents.isBootFile(type);
   }
 
   Path path() {
@@ -253,7 +260,7 @@ final class ImportedFile implements Closeable {
             file,
             TarReader.Limits.COMMAND_LINE,
             (entry, content) -> finder.add(entry.name(), content));
-    if (finder.root().equals(Optional.of("")) && wantedDisk.isEmpty()) {
+    if (finder.root().equals(Optional.of("")) && wantedDisk.isEmpty() && !wantsBootFile) {
       if (!ended) {
         throw new BadImageException(NO_END_MARKER);
       }
@@ -282,6 +289,9 @@ final class ImportedFile implements Closeable {
   }
 
   private void take(ArchiveContents contents, boolean isTar) throws IOException {
+    if (wantsBootFile && wantedDisk.isEmpty()) {
+      wantedDisk = contents.onlyFileWithDiskSuffix().orElse("");
+    }
     Archive archive = contents.archive();
     Optional<ByteSource> wanted = archive.find(wantedDisk);
     if (wanted.isPresent()) {

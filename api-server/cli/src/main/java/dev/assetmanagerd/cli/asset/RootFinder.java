@@ -13,8 +13,12 @@ final class RootFinder {
   private static final Pattern SYSTEM_FILE =
       Pattern.compile("(|.*?/)(usr/)?(sbin/init|bin/sh|bin/busybox|lib/os-release)");
 
-  /** An appliance may have these beside its disk, so they count only if there is no disk. */
-  private static final Pattern CONFIGURATION = Pattern.compile("(|.*?/)etc/(passwd|os-release)");
+  /**
+   * An appliance may have these beside its disk, so they count only if there is no disk. The export
+   * of a container with a single program has only .dockerenv.
+   */
+  private static final Pattern CONFIGURATION =
+      Pattern.compile("(|.*?/)(etc/passwd|etc/os-release|\\.dockerenv)");
 
   private final Set<String> candidates = new HashSet<>();
   private final Set<String> certain = new HashSet<>();

@@ -99,7 +99,8 @@ record VmAdvice(TypedCommand typed, NodeClient client, CallFailedException failu
         .map(
             agent ->
                 "To use an allowed directory, run: "
-                    + typed.with("--target", directoryAt(agent, below), "--endpoint", endpointOf(agent)));
+                    + typed.with(
+                        "--target", directoryAt(agent, below), "--endpoint", endpointOf(agent)));
   }
 
   private Optional<String> afterSave() {
