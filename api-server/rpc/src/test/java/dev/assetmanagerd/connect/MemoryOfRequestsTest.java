@@ -98,6 +98,9 @@ class MemoryOfRequestsTest {
                 }
               }
               assertThat(echo(third).statusCode()).isEqualTo(429);
+              for (RawHttp http : slow) {
+                assertThat(http.isAnswered()).as("refused together with the third").isFalse();
+              }
             });
   }
 
