@@ -117,7 +117,7 @@ class RandomHistoriesTest {
     }
   }
 
-  /** A rule that no history uses would be untested. VmHistoriesTest has those of VmService. */
+  /** A rule that no history uses would be untested. VmSimulationTest has those of VmService. */
   private void assertEverythingWasMet() {
     assertThat(outcomes.keySet())
         .containsExactlyInAnyOrderElementsOf(

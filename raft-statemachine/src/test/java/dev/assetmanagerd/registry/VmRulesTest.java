@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Each test starts at level 7. VmHistoriesTest has the rules that need hosts. */
+/** Each test starts at level 7. VmSimulationTest has the rules that need hosts. */
 class VmRulesTest {
   private static final Command UPGRADE = Commands.raiseFormatLevel(8);
   private static final long SAVE_BYTES = 8192;

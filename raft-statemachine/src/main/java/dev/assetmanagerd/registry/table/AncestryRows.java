@@ -16,8 +16,7 @@ public record AncestryRows(Sql sql, int formatLevel) {
           "vm_epoch",
           "SELECT id, term, epoch FROM vm_epoch",
           "III",
-          "CREATE TABLE vm_epoch (id INTEGER PRIMARY KEY CHECK (id = 1), term INTEGER NOT NULL, epoch INTEGER NOT NULL) STRICT",
-          "INSERT INTO vm_epoch VALUES (1, 0, 0)");
+          "CREATE TABLE vm_epoch (id INTEGER PRIMARY KEY CHECK (id = 1), term INTEGER NOT NULL, epoch INTEGER NOT NULL) STRICT");
 
   public static final Table TABLE =
       Table.table(
@@ -38,13 +37,13 @@ public record AncestryRows(Sql sql, int formatLevel) {
         Hashing.sha256().newHasher().putLong(entry.getTerm()).putLong(entry.getWallTimeMillis());
     entry.getCommandsList().forEach(command -> hash.putUnencodedChars(command.getRequestId()));
     sql.update(
-        "UPDATE vm_epoch SET term = ?1, epoch = ?2 WHERE id = 1 AND term < ?1",
+        "INSERT INTO vm_epoch VALUES (1, ?1, ?2) ON CONFLICT (id) DO UPDATE SET term = ?1, epoch = ?2 WHERE term < ?1",
         entry.getTerm(),
         hash.hash().asLong() | 1);
   }
 
   long epoch() {
-    return sql.integer("SELECT epoch FROM vm_epoch WHERE id = 1");
+    return sql.integer("SELECT coalesce(max(epoch), 0) FROM vm_epoch WHERE id = 1");
   }
 
   public Ancestry of(String name) {
