@@ -15,6 +15,7 @@ import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.ClientCall;
 import io.grpc.Deadline;
+import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
@@ -62,6 +63,9 @@ public final class ChangeFollower implements AutoCloseable {
   private final Listener listener;
   private final CountDownLatch stopping = new CountDownLatch(1);
 
+/** Ends a call at the stop, when no timer is left to retry it. */
+private final Context.CancellableContext calls = Context.ROOT.withCancellation();
+
   /** Responses, the status at the end, and anything else to end a wait. */
   private volatile BlockingQueue<Object> events = new LinkedBlockingQueue<>();
 
@@ -93,7 +97,7 @@ public final class ChangeFollower implements AutoCloseable {
   }
 
   public void start() {
-    Threads.start("agent-watch", this::run);
+    Threads.start("agent-watch", calls.wrap(this::run));
   }
 
   /** Has the catalog checked and saved now. */
@@ -224,7 +228,7 @@ public final class ChangeFollower implements AutoCloseable {
 
   @Override
   public void close() {
-    stopping.countDown();
+    stopping.countDown(); calls.close();
     wake();
     file.save(catalog);
   }
