@@ -1,0 +1,187 @@
+package dev.assetmanagerd.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.simulation.Script.Step;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What a correct caller does, also concurrently and more than once. */
+record CallerSteps(Script script, VmLife vm, VmCalls calls) {
+  List<Step> all() {
+    return List.of(
+        new Step("move without waiting for the upload", this::move),
+        new Step("resume from pending saves", this::resumePending),
+        new Step("release without saving", this::giveUp),
+        new Step("resume in the same directory", this::reuseDirectory),
+        new Step("change the settings", this::changeSettings),
+        new Step("add a disk", this::addDisk),
+        new Step("link a disk", this::linkDisk),
+        new Step("prepare concurrently", this::racePrepares),
+        new Step("send one save twice at once", this::raceRetries),
+        new Step("save and release concurrently", this::raceSaveAndRelease),
+        new Step("replay the calls of the last run", this::replayLastRun),
+        new Step("replay old calls", this::replayAny));
+  }
+
+  private void move() throws IOException {
+    SimulatedHost from = vm.running().host;
+    from.resumeUploads();
+    var save = calls.save(from, vm.pause().setRelease(true));
+    SaveVmResponse response = save.ok();
+    vm.saved(save, response, vm.guest().now());
+    if (response.getWarningsList().stream().anyMatch(warning -> warning.contains("release"))) {
+      vm.settle(); // the agent has said that the cluster does not know of the release yet
+    }
+    var prepare = calls.prepare(vm.otherThan(from));
+    vm.started(prepare, prepare.ok());
+  }
+
+  private void resumePending() throws IOException {
+    SimulatedHost host = vm.running().host;
+    host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
+    vm.save(vm.pause());
+    vm.stop();
+    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save");
+    vm.start(host);
+  }
+
+  private void giveUp() throws IOException {
+    vm.running();
+    vm.release();
+  }
+
+  private void reuseDirectory() throws IOException {
+    Guest guest = vm.running();
+    vm.stop();
+    vm.start(guest.host, PrepareVmRequest.newBuilder().setTargetPath(guest.directory.toString()));
+  }
+
+  private void changeSettings() throws IOException {
+    for (int kind : script.shuffled(List.of(0, 1, 2, 3)).subList(0, 3)) {
+      vm.save(script.oneIn(2) ? vm.shutDown() : vm.pause().setRelease(true));
+      PrepareVmRequest.Builder request = PrepareVmRequest.newBuilder();
+      VmSettings.Builder settings = request.getSettingsBuilder();
+      int value = script.below(1000);
+      switch (kind) {
+        case 0 -> settings.putEnv("N" + script.below(2), "value " + value);
+        case 1 -> settings.setUser("user" + value);
+        case 2 -> settings.addCommand("serve" + value);
+        default -> {
+          request.addDisksBuilder().setName("volume.img").setEmptyBytes(Pages.NEW_EXT4.size());
+          settings.addMountsBuilder().setDisk("volume.img").setPath("/volume");
+        }
+      }
+      vm.start(vm.anyHost(), request);
+    }
+  }
+
+  private void addDisk() throws IOException {
+    for (String name : script.shuffled(List.of("extra.qcow2", "extra.raw", "extra.vmdk", "OVMF_VARS.fd")).subList(0, 2)) {
+      Guest guest = vm.running();
+      Pages content = Pages.of(Guest.PAGES, script::page);
+      content.writeOnto(guest.directory.resolve(name));
+      guest.attach(name, content);
+      SaveVmRequest.Builder request = script.oneIn(2) ? vm.shutDown() : vm.pause();
+      if (script.oneIn(2)) {
+        vm.save(request.addFiles(SnapshotFile.newBuilder().setName(name)));
+      } else {
+        saveOrWarn(name, request);
+      }
+    }
+  }
+
+  private void linkDisk() throws IOException {
+    Guest guest = vm.running();
+    Path volume = guest.host.root.resolve("linked");
+    Path link = guest.directory.resolve("linked.img");
+    Pages content = Pages.of(Guest.PAGES, script::page);
+    content.writeOnto(volume);
+    if (script.oneIn(2)) {
+      Files.createLink(link, volume);
+    } else {
+      Files.createSymbolicLink(link, volume);
+    }
+    guest.attach("linked.img", content);
+    saveOrWarn("linked.img", vm.pause());
+  }
+
+  /** A disk is saved, or both the save and the next prepare warn that it is missing. */
+  private void saveOrWarn(String disk, SaveVmRequest.Builder request) throws IOException {
+    Moment content = vm.guest().now();
+    var call = calls.save(vm.guest().host, request.setRelease(true));
+    SaveVmResponse response = call.ok();
+    boolean warned = response.getWarningsList().stream().anyMatch(text -> text.contains(disk));
+    vm.saved(call, response, warned ? content.leavingOut(disk) : content);
+    vm.running();
+  }
+
+  private void racePrepares() throws IOException {
+    vm.free();
+    var prepares = Stream.of(vm.hosts.get(0), vm.hosts.get(1), vm.anyHost()).map(calls::prepare).toList();
+    var answers = prepares.stream().map(Call::sendConcurrently).toList();
+    assertThat(answers).as("rule 1: one prepare wins").filteredOn(answer -> answer.join().isOk()).hasSize(1);
+    for (int i = 0; i < prepares.size(); i++) {
+      if (answers.get(i).join().isOk()) {
+        vm.started(prepares.get(i), answers.get(i).join().ok());
+      }
+    }
+    vm.release(); // so that the rest of the round does not depend on the winner
+  }
+
+  private void raceRetries() throws IOException {
+    Guest guest = vm.running();
+    var call = calls.save(guest.host, vm.pause().setRelease(script.oneIn(2)));
+    var twin = call.sendConcurrently();
+    vm.saved(call, call.ok(), guest.now());
+    assertThat(twin.join().ok().getSaveId()).as("one key makes one save").isEqualTo(vm.oracle.lastId());
+  }
+
+  private void raceSaveAndRelease() throws IOException {
+    Guest guest = vm.running();
+    var call = calls.save(guest.host, vm.pause().setRelease(true));
+    var answer = call.sendConcurrently();
+    vm.release();
+    if (answer.join().isOk()) {
+      vm.saved(call, answer.join().ok(), guest.now());
+    }
+    vm.running();
+  }
+
+  private void replayLastRun() throws Exception {
+    vm.stop();
+    int first = vm.answered.size();
+    SimulatedHost host = vm.running().host;
+    vm.save(vm.pause());
+    vm.release();
+    List<Call<?, ?>> run = List.copyOf(vm.answered.subList(first, vm.answered.size()));
+    replay(run);
+    vm.start(host);
+    host.kill();
+    host.start();
+    replay(run);
+    vm.save(vm.pause());
+  }
+
+  private void replayAny() {
+    replay(script.shuffled(vm.answered).stream().limit(8).toList());
+  }
+
+  private void replay(List<Call<?, ?>> old) {
+    for (Call<?, ?> call : script.shuffled(old)) {
+      if (!call.send().isOk() && call.request() instanceof SaveVmRequest) {
+        vm.guest().mayDiff = false; // the manual asks for a full snapshot after a rejected save
+      }
+      vm.settle();
+    }
+  }
+}

@@ -1,0 +1,124 @@
+package dev.assetmanagerd.simulation;
+
+import static dev.assetmanagerd.simulation.Moment.MEMORY;
+import static dev.assetmanagerd.simulation.Moment.STATE;
+
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** One run of a VM under a VMM that writes files as Firecracker does. It knows its true content. */
+final class Guest {
+  static final String FULL_FILE = "memory.new";
+  static final String DIFF_FILE = "memory.diff";
+  static final int PAGES = 8;
+
+  final SimulatedHost host;
+  final Path directory;
+  final String token;
+  private final Script script;
+  private final Set<Integer> dirty = new HashSet<>();
+
+  /** What each disk had when the guest or the agent last flushed it. */
+  private final Map<String, Pages> flushed;
+
+  private Moment now;
+
+  /** Whether the agent has accepted all memory that the VMM has written, as a diff requires. */
+  boolean mayDiff;
+
+  Guest(Script script, SimulatedHost host, Path directory, String token, Moment start) {
+    this.script = script;
+    this.host = host;
+    this.directory = directory;
+    this.token = token;
+    this.flushed = new HashMap<>(start.files());
+    this.mayDiff = start.resumes();
+    this.now = start.resumes() ? start : start.with(MEMORY, Pages.of(PAGES, script::page));
+  }
+
+  Moment now() {
+    return now;
+  }
+
+  /** Writes to the memory, and to some disks or none. */
+  void work() throws IOException {
+    touchMemory(script.below(PAGES));
+    for (String disk : now.disks()) {
+      if (script.oneIn(2)) {
+        write(disk);
+      }
+    }
+  }
+
+  void touchMemory(int page) {
+    now = now.with(MEMORY, now.files().get(MEMORY).with(page, script.page()));
+    dirty.add(page);
+  }
+
+  void write(String disk) throws IOException {
+writeWithoutFlush(disk); if (script.oneIn(2)) { flush(disk); } }
+
+void writeWithoutFlush(String disk) throws IOException {
+    host.disk.awaitLaterTimestamp();
+    rememberIfFlushed(disk); int page = 1 + script.below(PAGES - 1); // the first has the superblock
+    Pages content = now.files().get(disk).with(page, script.page());
+    content.only(Set.of(page)).writeOnto(directory.resolve(disk));
+    now = now.with(disk, content);
+    
+  }
+
+  void attach(String disk, Pages content) {
+    now = now.with(disk, content);
+    flush(disk);
+  }
+
+  private void flush(String disk) {
+    host.disk.flushed(directory.resolve(disk));
+    }
+
+private void rememberIfFlushed(String disk) throws IOException { if (host.disk.isFlushed(directory.resolve(disk))) { flushed.put(disk, now.files().get(disk));
+  } }
+
+  /** Writes a full snapshot, and returns the files for its save. */
+  List<SnapshotFile> snapshot() throws IOException {
+    return snapshot(FULL_FILE, now.files().get(MEMORY));
+  }
+
+  private List<SnapshotFile> snapshot(String file, Pages memory) throws IOException {
+    host.disk.awaitLaterTimestamp();
+    now = now.with(STATE, Pages.of(1, script::page));
+    now.files().get(STATE).writeOnto(directory.resolve(STATE));
+    memory.writeOnto(directory.resolve(file));
+    dirty.clear();
+    mayDiff = false;
+    return List.of(SnapshotFile.newBuilder().setName(MEMORY).setSource(file).setDiff(file.equals(DIFF_FILE)).build(), SnapshotFile.newBuilder().setName(STATE).build());
+  }
+
+  List<SnapshotFile> diffIntoNewFile() throws IOException {
+    Files.deleteIfExists(directory.resolve(DIFF_FILE));
+    return diffOntoLastFile();
+  }
+
+  List<SnapshotFile> diffOntoLastFile() throws IOException {
+    return snapshot(DIFF_FILE, now.files().get(MEMORY).only(dirty));
+  }
+
+  /** Takes the disks back to their last flush. Their timestamps do not reveal that. */
+  void loseUnflushedWrites() throws IOException {
+    for (String disk : now.disks()) {
+      rememberIfFlushed(disk); if (!flushed.get(disk).equals(now.files().get(disk))) {
+        HostDisk.revert(directory.resolve(disk), flushed.get(disk));
+        now = now.with(disk, flushed.get(disk));
+      }
+    }
+  }
+
+  
+}

@@ -1,0 +1,189 @@
+package dev.assetmanagerd.simulation;
+
+import static dev.assetmanagerd.simulation.VmCalls.byForce;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.api.v1.Mount;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.simulation.Script.Step;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.Vm;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+
+/** What an operator or a scheduler does to a VM, with and without force. */
+record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
+  List<Step> all() {
+    return List.of(
+        new Step("change the image", this::changeImage),
+        new Step("grow a disk", this::grow),
+        new Step("restore an earlier save", this::restore),
+        new Step("fork", this::fork),
+        new Step("delete and undelete", this::undelete),
+        new Step("replace the VM with a published one", this::publish),
+        new Step("evict an idle owner", this::evictIdleOwner),
+        new Step("evict a partitioned owner", this::evictPartitionedOwner),
+        new Step("evict the same owner twice", this::evictTwice),
+        new Step("delete during an upload, and reuse the name", this::deleteDuringUpload));
+  }
+
+  private static VmSettings mountingData() {
+    return VmSettings.newBuilder().addMounts(Mount.newBuilder().setDisk(Moment.DATA).setPath("/data")).build();
+  }
+
+  private void changeImage() throws Exception {
+    if (!script.oneIn(4)) {
+      vm.stop();
+      vm.start(vm.anyHost(), PrepareVmRequest.newBuilder().setSettings(mountingData())).write(Moment.DATA);
+    }
+    updateImage();
+  }
+
+  private void updateImage() throws Exception {
+    vm.free();
+    Image image = vm.newImage();
+    vm.oracle.newHead(vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().setImage(image.id()))).getVm(), vm.oracle.last().withImage(image.content()));
+    vm.running();
+  }
+
+  private void grow() throws IOException {
+    vm.running();
+    vm.free();
+    Moment before = vm.oracle.last();
+    Pages larger = new Pages(1 << 20, before.files().get(Moment.ROOT).data());
+    vm.oracle.newHead(vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().putDiskBytes(Moment.ROOT, larger.size()))).getVm(), before.withoutMemory().with(Moment.ROOT, larger));
+  }
+
+  private void restore() throws IOException {
+    vm.free();
+    String id = script.shuffled(vm.oracle.retained()).get(0);
+    vm.oracle.newHead(vm.send(calls.restore(vm.node, id)).getVm(), vm.oracle.content(id));
+  }
+
+  private void fork() throws IOException {
+    vm.settle();
+    VmCalls fork = new VmCalls(script, calls.name() + "-fork");
+    Vm created = fork.create(vm.node, CreateVmRequest.newBuilder().setFrom("vm:" + calls.name())).ok().getVm();
+    fork.verify(vm.anyHost(), created.getHead().getId(), vm.oracle.last());
+    fork.delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
+  }
+
+  private void delete() throws IOException {
+    vm.free();
+    vm.send(calls.delete(vm.node, DeleteVmRequest.newBuilder()));
+    calls.prepare(vm.anyHost()).rejected("rule 4: the VM is deleted");
+  }
+
+  private void undelete() throws IOException {
+    delete();
+    vm.send(calls.undelete(vm.node));
+    vm.settle();
+  }
+
+  private void publish() throws Exception {
+    delete();
+    SimulatedHost host = vm.anyHost();
+    host.resumeUploads();
+    var place = calls.place(host, PrepareAssetsRequest.newBuilder().addAssetIds(vm.newImage().id()).setSettings(mountingData()));
+    Moment start = new Moment(Moment.read(place.ok().getFilePathsMap()), mountingData(), Set.of()).without(Moment.SETTINGS);
+    Guest guest = new Guest(script, host, Path.of(place.request().getTargetPath()), "", start);
+    guest.write(Moment.DATA);
+
+    var request = PublishSnapshotRequest.newBuilder().setDirectory(guest.directory.toString());
+    request.getVmBuilder().setName(calls.name());
+    start.disks().forEach(disk -> request.addFilesBuilder().setName(disk));
+    String id = Call.of(script, host, SetServiceGrpc.getPublishSnapshotMethod(), request.build()).ok().getId();
+    vm.oracle = new VmOracle(2);
+    vm.oracle.accepted(id, guest.now().withoutMemory(), false);
+    vm.start(host);
+    vm.release();
+    vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().setMonitor(Image.VMM)));
+    updateImage();
+  }
+
+  private List<String> evict(ReleaseVmRequest.Builder request) {
+    vm.evicted();
+    return vm.oracle.forced(vm.send(calls.release(vm.node, request)).getVm());
+  }
+
+  private void evictIdleOwner() throws Exception {
+    Guest old = vm.running();
+    vm.save(vm.pause());
+    vm.settle();
+    assertThat(evict(byForce())).isEmpty();
+    vm.start(vm.otherThan(old.host));
+    old.host.link.catchUp();
+    DurableFiles.deleteRecursively(old.directory);
+    old.host.partition();
+    calls.prepare(old.host).doesNotSucceed("rule 1: the host was connected when it lost the VM");
+    old.host.reconnect();
+  }
+
+  private void evictPartitionedOwner() throws Exception {
+    Guest old = vm.running();
+    vm.save(vm.pause());
+    old.host.partition();
+    vm.save(vm.pause());
+    List<String> lost = evict(byForce());
+    assertThat(lost).isNotEmpty();
+    if (script.oneIn(2)) {
+      vm.start(vm.otherThan(old.host));
+      vm.save(vm.pause());
+    }
+    old.host.reconnect();
+    old.host.resumeUploads();
+    calls.await(old.host).rejected("a former owner hears that its save is lost");
+    rescue(old.host, lost, vm.oracle);
+    vm.settle();
+  }
+
+  /** Rule 6: a host keeps lost saves until somebody discards them. */
+  private void rescue(SimulatedHost host, List<String> lost, VmOracle oracle) throws IOException {
+    assertThat(host.pendingSaves()).containsAll(lost);
+    for (String id : Lists.reverse(lost)) {
+      calls.verify(host, id, oracle.content(id));
+      host.discard(id).ok();
+    }
+  }
+
+  /** Two controllers have seen the same owner fail. */
+  private void evictTwice() throws IOException {
+    vm.free();
+    Guest old = vm.running();
+    ReleaseVmRequest.Builder request = script.oneIn(2) ? byForce().setOwnershipToken(old.token) : byForce().setDirectory(old.directory.toString());
+    assertThat(evict(request)).isEmpty();
+    vm.running();
+    calls.release(vm.node, request).rejected("the release names an earlier run");
+    vm.save(vm.pause());
+  }
+
+  private void deleteDuringUpload() throws Exception {
+    SimulatedHost host = vm.running().host;
+    vm.settle();
+    host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
+    vm.save(vm.pause());
+    vm.send(calls.delete(script.oneIn(2) ? host : vm.node, DeleteVmRequest.newBuilder().setForce(true)));
+    vm.evicted();
+    if (script.oneIn(2)) {
+      host.resumeUploads();
+    }
+    VmOracle deleted = vm.oracle;
+    vm.create();
+    vm.start(host);
+    vm.release();
+    vm.settle();
+    rescue(host, List.of(deleted.lastId()), deleted);
+  }
+}

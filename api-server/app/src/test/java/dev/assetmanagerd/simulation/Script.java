@@ -1,0 +1,120 @@
+package dev.assetmanagerd.simulation;
+
+import com.google.common.base.Stopwatch;
+import com.google.common.base.Throwables;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.base.Threads;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Queue;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.stream.LongStream;
+import org.awaitility.Awaitility;
+
+/**
+ * The random choices and the log of one round. The seed decides the steps and the bytes. It does
+ * not decide how the product's threads interleave, so a race may need several runs to show again.
+ */
+final class Script {
+  /** Only a round that is stuck waits this long. */
+  static final Duration PATIENCE = Duration.ofSeconds(Long.getLong("simulation.patience", 90));
+
+  private static final int ROUNDS_AT_ONCE = 4;
+
+interface Action {
+    void run() throws Exception;
+  }
+
+  interface Round {
+    void play(Script script) throws Exception;
+  }
+
+  record Step(String name, Action action) {}
+
+  final long seed;
+  private final SplittableRandom random;
+  private final Stopwatch time = Stopwatch.createStarted();
+  private final Queue<String> lines = new ConcurrentLinkedQueue<>();
+
+  private Script(long seed) {
+    this.seed = seed;
+    this.random = new SplittableRandom(seed);
+  }
+
+  /** Plays several rounds at once, because each spends much of its time waiting for retries. */
+  static void playRounds(int defaultRounds,  Round round) throws Exception {
+    long first = Long.getLong("simulation.seed", 1);
+    int rounds = Integer.getInteger("simulation.rounds", defaultRounds);
+    ExecutorService threads = Threads.pool("round-%d", ROUNDS_AT_ONCE);
+    try {
+      List<Callable<String>> tasks = LongStream.range(first, first + rounds).<Callable<String>>mapToObj(seed -> () -> new Script(seed).failureOf(round)).toList();
+      StringBuilder failures = new StringBuilder();
+      for (Future<String> result : threads.invokeAll(tasks)) {
+        failures.append(result.get());
+      }
+      if (!failures.isEmpty()) {
+        throw new AssertionError(failures);
+      }
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+
+  private String failureOf(Round round) {
+    try {
+      round.play(this);
+      System.out.printf("Seed %d passed:%n%s%n", seed, String.join("\n", lines));
+      return "";
+    } catch (Exception | AssertionError e) {
+      String failure = "%nRepeat with -Dsimulation.seed=%d -Dsimulation.rounds=1%n%s%nFAILED: %s".formatted(seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
+System.out.println(failure); // at once, because the other rounds may take long
+return failure;
+    }
+  }
+
+  <T> List<T> shuffled(Collection<T> items) {
+    List<T> copy = new ArrayList<>(items);
+    Collections.shuffle(copy, new Random(random.nextLong()));
+    return copy;
+  }
+
+  void play(Step step) throws Exception {
+    lines.add("* " + step.name() + " (at " + time + ")");
+    step.action().run();
+  }
+
+  void log(String line) {
+    lines.add("    " + line);
+  }
+
+  boolean oneIn(int times) {
+    return below(times) == 0;
+  }
+
+  int below(int bound) {
+    return (int) (random.nextDouble() * bound);
+  }
+
+  <T> T anyOf(List<T> choices) {
+    return choices.get(below(choices.size()));
+  }
+
+  ByteString page() {
+    byte[] bytes = new byte[Pages.BYTES];
+    random.nextBytes(bytes);
+    return ByteString.copyFrom(bytes);
+  }
+
+  static void await(String what, Callable<Boolean> condition) {
+    Awaitility.await(what).pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO)
+        .pollInterval((count, last) -> Duration.ofMillis(Math.min(100, 3L * count))).atMost(PATIENCE).until(condition);
+  }
+}

@@ -1,0 +1,213 @@
+package dev.assetmanagerd.simulation;
+
+import dev.assetmanagerd.agent.HostAgent;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.config.AgentConfig;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
+import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
+import dev.assetmanagerd.set.v1.PendingSnapshot;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.telemetry.Meters;
+import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.vm.v1.HostState;
+import io.grpc.Channel;
+import io.grpc.ManagedChannel;
+import io.grpc.Server;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.NettyServerBuilder;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+
+/** A VM host with the real agent on real files. Only its network and its power are simulated. */
+final class SimulatedHost implements Callee, AutoCloseable {
+  static final List<FailPoint> UPLOAD_STEPS = List.of(FailPoint.PUBLISH_AFTER_PLAN, FailPoint.PUBLISH_AFTER_UPLOAD);
+
+  final Path root;
+  final HostDisk disk;
+  final List<HostState> sent = new CopyOnWriteArrayList<>();
+  Link link;
+  Breakpoints breakpoints;
+
+  private final String id;
+  private final Script script;
+  private final Map<String, String> environment = new HashMap<>();
+  private final Closing process = new Closing();
+  private final Closing leftovers = new Closing();
+  private ThreadGroup threads;
+  private HostAgent agent;
+  private volatile ManagedChannel channel;
+  private int boots;
+  private int directories;
+
+  SimulatedHost(Script script, Path parent, String name, SimulatedNode node) throws IOException {
+    this.script = script;
+    this.id = name + script.seed;
+    this.root = parent.resolve(id);
+    this.disk = leftovers.add(new HostDisk(root));
+    set("HOST_ID", id);
+    set("AGENT_NODES", node.address());
+    set("AGENT_DIR", root.resolve("agent").toString());
+    set("CACHE_DIR", root.resolve("cache").toString());
+    set("PREPARE_ROOTS", root.resolve("jails").toString());
+    set("NODE_LABELS", "gpu=yes");
+    set("TLS_MODE", "disabled");
+  }
+
+  void set(String option, String value) {
+    environment.put(PREFIX + option, value);
+  }
+
+  @Override
+  public String id() {
+    return id;
+  }
+
+  @Override
+  public Channel channel() {
+    return channel;
+  }
+
+  Path newDirectory() {
+    return root.resolve("jails/run" + ++directories);
+  }
+
+  void start() throws Exception {
+    start(true);
+  }
+
+  void start(boolean connected) throws Exception {
+    link = new Link(sent::add);
+    if (!connected) {
+      link.cut();
+    }
+    breakpoints = new Breakpoints();
+    var unused = leftovers.<AutoCloseable>add(breakpoints::abortAll);
+    // Threads inherit their group, so a kill can wait for those of this agent.
+    ThreadGroup group = new ThreadGroup(id);
+    threads = group;
+    ExecutorService calls = Executors.newCachedThreadPool(task -> new Thread(group, task, "call"));
+    unused = leftovers.<AutoCloseable>add(calls::shutdownNow);
+    EventLoopGroup io = new MultiThreadIoEventLoopGroup(1, calls, NioIoHandler.newFactory());
+unused = leftovers.<AutoCloseable>add(() -> io.shutdownGracefully(0, 0, TimeUnit.SECONDS).await());
+agent = calls.submit(() -> assemble(io)).get();
+
+    NettyServerBuilder builder = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    Server server = builder.addServices(agent.services()).intercept(new CallInterceptor()).intercept(breakpoints).executor(calls).build().start();
+    unused = process.<AutoCloseable>add(server::shutdownNow);
+    channel = NettyChannelBuilder.forAddress(server.getListenSockets().get(0)).usePlaintext().directExecutor().build();
+    unused = process.<AutoCloseable>add(channel::shutdownNow);
+    if (connected) {
+      awaitContact();
+    }
+  }
+
+  private HostAgent assemble(EventLoopGroup io) throws Exception {
+    AgentConfig config = AgentConfig.read(environment);
+    Files.createDirectories(config.settings().directory());
+    List<Path> roots = config.common().prepareRoots();
+    Clock clock = Clock.systemUTC();
+    Link network = link;
+    HostAgent assembled = new HostAgent(config.settings(), new HostAgent.Resources(
+        builder -> builder.usePlaintext().eventLoopGroup(io).intercept(network), ChannelSecurity.PLAIN, clock, id + "-boot-" + boots,
+        new Placement(roots, clock, process.add(new ReadyCopies(roots))), SignatureCheck.none(), new Meters(new CompositeMeterRegistry()), breakpoints, process::add));
+    assembled.start();
+    return assembled;
+  }
+
+  /** Calls at a breakpoint stay there, and all other threads are interrupted wherever they are. */
+  void kill() {
+    script.log(id + " is killed");
+    stop();
+  }
+
+  private void stop() {
+    link.cut();
+    breakpoints.abort(UPLOAD_STEPS); // a stopping agent waits for its uploads
+process.close();
+    Script.await("the threads of " + id + " end", () -> {
+      Thread[] alive = new Thread[threads.activeCount() + 16];
+      return Arrays.stream(alive, 0, threads.enumerate(alive)).filter(thread -> thread.getName().matches("(agent|asset)-(?!timer).*")).allMatch(SimulatedHost::isParked); }); }
+
+/** At a breakpoint, or waiting for something that the dead agent will never do. */
+private static boolean isParked(Thread thread) {
+return !thread.isInterrupted() && Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING).contains(thread.getState())
+&& !thread.getName().equals("agent-watch"); // it still writes the state file
+}
+
+  /** Call it after {@link #kill}. */
+  void losePower(Guest guest) throws IOException {
+    script.log(id + " loses its unflushed data"); boots++;
+    guest.loseUnflushedWrites();
+    for (Path directory : List.of(root.resolve("agent"), root.resolve("cache/pending"), guest.directory)) {
+      disk.loseUnflushedFiles(directory);
+    }
+  }
+
+  /** Boots from an earlier copy of the disk, with empty VM directories. */
+void rollBackTo(Path copy) throws Exception {
+kill(); boots++; Trees.copy(copy, root); DurableFiles.deleteRecursively(root.resolve("jails")); start(/* connected= */ false); link.heal(); }
+
+void partition() {
+    script.log(id + " is partitioned");
+    link.cut();
+    Script.await(id + " notices the partition", () -> agent.outage().isPresent());
+  }
+
+  void reconnect() {
+    script.log(id + " is connected again");
+    link.heal();
+    awaitContact();
+  }
+
+  void awaitContact() {
+    Script.await(id + " reaches the cluster", () -> agent.outage().isEmpty() && Files.exists(root.resolve("agent/state")));
+  }
+
+  void stallUploads(FailPoint step) {
+    script.log(id + " stalls its uploads at " + step.id());
+    breakpoints.set(step);
+  }
+
+  void resumeUploads() {
+    UPLOAD_STEPS.forEach(breakpoints::resume);
+  }
+
+  List<String> pendingSaves() {
+    return Call.of(script, this, SetServiceGrpc.getListPendingSnapshotsMethod(), ListPendingSnapshotsRequest.getDefaultInstance()).ok().getSnapshotsList().stream().map(PendingSnapshot::getId).toList();
+  }
+
+  Call<?, ?> discard(String save) {
+return Call.of(script, this, SetServiceGrpc.getDiscardSnapshotMethod(), DiscardSnapshotRequest.newBuilder().setId(save).build()); }
+
+@Override
+  public void close() {
+    try (leftovers) {
+      if (link != null) {
+        stop();
+      }
+    }
+  }
+}

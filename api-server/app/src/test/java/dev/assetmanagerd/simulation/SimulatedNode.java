@@ -1,0 +1,78 @@
+package dev.assetmanagerd.simulation;
+
+import com.google.gson.JsonParser;
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.registry.FormatLevels;
+import dev.assetmanagerd.server.RunningNode;
+import dev.assetmanagerd.server.TestNode;
+import dev.assetmanagerd.setup.Closing;
+import io.grpc.Channel;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.Map;
+
+/** A real cluster of one node, whose store is a directory. */
+final class SimulatedNode implements Callee, AutoCloseable {
+  private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  final Path root;
+  final Map<String, String> environment;
+  volatile FailPoints failPoints = FailPoints.off();
+  private final Closing process = new Closing();
+  private volatile ManagedChannel channel;
+
+  SimulatedNode(Path root) {
+    this.root = root;
+    this.environment = new TestNode(root).environment();
+    set("BUILDERD_ENABLED", "false");
+    set("OTEL_PROMETHEUS_ENABLED", "false");
+    set("SHUTDOWN_TIMEOUT", "100ms");
+  }
+
+  void set(String option, String value) {
+    environment.put(PREFIX + option, value);
+  }
+
+  @Override
+  public String id() {
+    return root.getFileName().toString();
+  }
+
+  @Override
+  public Channel channel() {
+    return channel;
+  }
+
+  String address() {
+    return "127.0.0.1:" + environment.get(PREFIX + "PORT");
+  }
+
+  void start() throws Exception {
+    process.add(new RunningNode(environment, point -> failPoints.hit(point))).awaitReady();
+    channel = NettyChannelBuilder.forTarget(address()).usePlaintext().directExecutor().build();
+    var unused = process.<AutoCloseable>add(channel::shutdownNow);
+    Script.await("the cluster has the highest format level", () -> health("format_level") == FormatLevels.HIGHEST); }
+
+Path data() { return root.resolve("data"); }
+
+long appliedIndex() throws Exception { return health("applied_index"); }
+
+private long health(String field) throws Exception {
+return JsonParser.parseString(http("GET", "/health", ByteString.EMPTY).body()).getAsJsonObject().get(field).getAsLong(); }
+
+  HttpResponse<String> http(String method, String path, ByteString body) throws Exception {
+    return HTTP.send(HttpRequest.newBuilder(URI.create("http://" + address() + path)).method(method, HttpRequest.BodyPublishers.ofByteArray(body.toByteArray())).timeout(Script.PATIENCE).build(), HttpResponse.BodyHandlers.ofString());
+  }
+
+  /** The node can be started again afterwards. */
+  @Override
+  public void close() {
+    process.close();
+  }
+}

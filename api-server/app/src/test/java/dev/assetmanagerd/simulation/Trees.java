@@ -1,0 +1,36 @@
+package dev.assetmanagerd.simulation;
+
+import com.google.common.collect.Streams;
+import dev.assetmanagerd.base.DurableFiles;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+
+/** Lists and copies directory trees, which may change meanwhile. */
+final class Trees {
+  private Trees() {}
+
+  static List<Path> files(Path root) {
+    return Streams.stream(com.google.common.io.Files.fileTraverser().breadthFirst(root.toFile())).map(File::toPath).filter(path -> Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)).sorted().toList();
+  }
+
+  /** Replaces the target with a copy of the source. */
+  static void copy(Path from, Path to) throws IOException {
+    DurableFiles.deleteRecursively(to);
+    Files.createDirectories(to);
+    for (Path file : files(from)) {
+      Path target = to.resolve(from.relativize(file));
+      Files.createDirectories(target.getParent());
+      try {
+        Files.copy(file, target, StandardCopyOption.COPY_ATTRIBUTES);
+      } catch (NoSuchFileException deleted) {
+        // The copy is then from just after that deletion.
+      }
+    }
+  }
+}

@@ -1,0 +1,211 @@
+package dev.assetmanagerd.simulation;
+
+import static dev.assetmanagerd.simulation.VmCalls.saving;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import dev.assetmanagerd.vm.v1.Vm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** One VM name on two hosts, and a caller who follows the manual. The steps build on this. */
+final class VmLife implements AutoCloseable {
+  final Script script;
+  final SimulatedNode node;
+  final VmCalls calls;
+  final List<SimulatedHost> hosts = new ArrayList<>();
+
+  /** Calls that have succeeded, and may arrive again at any time. */
+  final List<Call<?, ?>> answered = new ArrayList<>();
+
+  VmOracle oracle;
+
+  private final Path directory;
+  private final Closing parts = new Closing();
+  private int images;
+
+  /** The current run, or else the last one. */
+  private Guest guest;
+
+  private boolean running;
+
+  /** Whether the last owner may still be uploading or releasing. */
+  private boolean unsettled;
+
+  VmLife(Script script, Path directory, SimulatedNode node) {
+    this.script = script;
+    this.directory = directory;
+    this.node = node;
+    this.calls = new VmCalls(script, "vm" + script.seed);
+  }
+
+  void begin() throws Exception {
+    for (String name : List.of("a", "b")) {
+      SimulatedHost host = parts.add(newHost(name));
+      host.start();
+      hosts.add(host);
+    }
+    create();
+  }
+
+  SimulatedHost newHost(String name) throws IOException {
+    return new SimulatedHost(script, directory, name, node);
+  }
+
+  SimulatedHost anyHost() {
+    return script.anyOf(hosts);
+  }
+
+  SimulatedHost otherThan(SimulatedHost host) {
+    return hosts.get(1 - hosts.indexOf(host));
+  }
+
+  Image newImage() throws Exception {
+    return Image.upload(script, node, calls.name() + "-image" + ++images, script.oneIn(5));
+  }
+
+  void create() throws Exception {
+    Image image = newImage();
+    int keep = 1 + script.below(3);
+    oracle = new VmOracle(keep);
+    oracle.newHead(send(calls.create(node, CreateVmRequest.newBuilder().setFrom(image.id()).setKeep(keep))).getVm(), image.content());
+  }
+
+  /** Makes a call that must succeed, and keeps it for replays. */
+  @CanIgnoreReturnValue
+  <S extends Message> S send(Call<?, S> call) {
+    answered.add(call);
+    return call.ok();
+  }
+
+  Guest guest() { return guest; }
+
+/** Starts the VM unless it runs, and lets it work. */
+  @CanIgnoreReturnValue
+  Guest running() throws IOException {
+    if (!running) {
+      start(anyHost());
+    }
+    guest.work();
+    return guest;
+  }
+
+  @CanIgnoreReturnValue
+  Guest start(SimulatedHost host) throws IOException {
+    return start(host, PrepareVmRequest.newBuilder());
+  }
+
+  @CanIgnoreReturnValue
+  Guest start(SimulatedHost host, PrepareVmRequest.Builder request) throws IOException {
+    if (unsettled && !host.equals(guest.host)) {
+      settle();
+    }
+    var call = calls.prepare(host, request);
+    return started(call, call.ok());
+  }
+
+  @CanIgnoreReturnValue
+  Guest started(Call<PrepareVmRequest, PrepareVmResponse> call, PrepareVmResponse response) throws IOException {
+    assertThat(running).as("rule 1: the VM runs elsewhere").isFalse();
+    answered.add(call);
+    guest = new Guest(script, (SimulatedHost) call.callee(), Path.of(call.request().getTargetPath()), response.getOwnershipToken(), oracle.prepared(call.request(), response));
+    running = true;
+    unsettled = true;
+    return guest;
+  }
+
+  /** Pauses the guest, and returns a correct request for its full or diff snapshot. */
+  SaveVmRequest.Builder pause() throws IOException {
+    running();
+    boolean diff = script.oneIn(2) && guest.mayDiff && guest.host.disk.hasExactHoles();
+    return saving(diff ? guest.diffIntoNewFile() : guest.snapshot())
+        .setOwnershipToken(script.oneIn(2) ? guest.token : "")
+        .setCheckpoint(script.oneIn(12) ? "kept" : "");
+  }
+
+  /** Shuts the guest down, and returns a request that saves only its disks. */
+  SaveVmRequest.Builder shutDown() throws IOException {
+    running();
+    Files.deleteIfExists(guest.directory.resolve(Moment.STATE));
+    return SaveVmRequest.newBuilder().setRelease(true);
+  }
+
+  void save(SaveVmRequest.Builder request) {
+    var call = calls.save(guest.host, request);
+    saved(call, call.ok(), guest.now());
+  }
+
+  void saved(Call<SaveVmRequest, SaveVmResponse> call, SaveVmResponse response, Moment content) {
+    SaveVmRequest request = call.request();
+    boolean memory = request.getFilesList().stream().anyMatch(file -> file.getName().equals(Moment.MEMORY));
+    oracle.accepted(response.getSaveId(), memory ? content : content.withoutMemory(), !request.getCheckpoint().isEmpty());
+    answered.add(call);
+    guest.mayDiff = memory;
+    running = !request.getRelease();
+    unsettled = true;
+  }
+
+  /** Gives up what the guest has written since its last save. */
+  void release() {
+    send(calls.release(guest.host));
+    running = false;
+    unsettled = true;
+  }
+
+  /** The operator has ended the run by force. */
+  void evicted() {
+    running = false;
+    unsettled = false;
+  }
+
+  /** Saves and releases the VM if it runs. The save may stay pending. */
+  void stop() throws IOException {
+    if (running) {
+      save(pause().setRelease(true));
+    }
+  }
+
+  void free() throws IOException {
+    stop();
+    settle();
+  }
+
+  /** Waits until the last save is durable, and compares the cluster's view with the oracle's. */
+  void settle() {
+    if (unsettled) {
+      guest.host.resumeUploads();
+      oracle.durable(calls.await(guest.host).ok().getVm());
+      unsettled = false;
+    }
+    Vm vm = calls.get(node).ok().getVm();
+    oracle.durable(vm);
+    oracle.listed(vm);
+    assertThat(vm.getOwner().getHost()).as("rule 1: the owner").isEqualTo(running ? guest.host.id() : "");
+  }
+
+  /** Reads every retained save on a host that has cached nothing. */
+  void end() throws Exception {
+    free();
+    try (SimulatedHost fresh = newHost("fresh")) {
+      fresh.start();
+      for (String id : oracle.retained()) {
+        calls.verify(fresh, id, oracle.content(id));
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    parts.close();
+  }
+}

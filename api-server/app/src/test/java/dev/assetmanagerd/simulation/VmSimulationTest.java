@@ -1,0 +1,51 @@
+package dev.assetmanagerd.simulation;
+
+import dev.assetmanagerd.simulation.Script.Step;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Checks the six rules of docs/api/vms.md on real agents and a real node. Each round plays every
+ * step once, in a random order and with random faults in between. A step starts from whatever the
+ * last one has left, such as pending saves or an unfinished release.
+ */
+class VmSimulationTest {
+  private static final int ROUNDS = 1;
+
+  @Test
+  void aVmComesBackExactlyAsItWasSaved(@TempDir Path temporary) throws Exception {
+Path directory = temporary.toRealPath();
+    try (SimulatedNode node = new SimulatedNode(directory.resolve("node"))) {
+      node.start();
+      Script.playRounds(ROUNDS, script -> {
+        try (VmLife vm = new VmLife(script, directory, node)) {
+          play(script, vm);
+        }
+      });
+    }
+  }
+
+  private static void play(Script script, VmLife vm) throws Exception {
+    FaultSteps faults = new FaultSteps(script, vm, vm.calls);
+    List<Step> steps = new ArrayList<>(faults.all());
+    steps.addAll(new CallerSteps(script, vm, vm.calls).all());
+    steps.addAll(new MistakeSteps(script, vm, vm.calls).all());
+    steps.addAll(new OperatorSteps(script, vm, vm.calls).all());
+
+    steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
+
+script.play(new Step("create the VM", vm::begin));
+    for (Step step : script.shuffled(steps)) {
+      
+      faults.disturb();
+      if (script.oneIn(4)) {
+        script.play(new Step("save", () -> vm.save(vm.pause().setRelease(script.oneIn(3)))));
+      }
+      script.play(step);
+    }
+    script.play(new Step("read all retained saves", vm::end));
+  }
+}
