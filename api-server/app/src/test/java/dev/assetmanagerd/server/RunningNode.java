@@ -12,7 +12,9 @@ public final class RunningNode implements AutoCloseable {
 
   /** Returns when the node listens, which may be before it leads. */
   public RunningNode(Map<String, String> environment, FailPoints failPoints) throws Exception {
-    server = NodeServer.start(NodeConfig.read(environment), failPoints, new CompletableFuture<>(), () -> {});
+    server =
+        NodeServer.start(
+            NodeConfig.read(environment), failPoints, new CompletableFuture<>(), () -> {});
   }
 
   public void awaitReady() throws Exception {

@@ -40,21 +40,30 @@ final class Breakpoints implements FailPoints, ServerInterceptor {
   }
 
   @Override
-public <Q, S> ServerCall.Listener<Q> interceptCall(ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
-lastCall = Context.current(); return next.startCall(call, headers); }
+  public <Q, S> ServerCall.Listener<Q> interceptCall(
+      ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
+    lastCall = Context.current();
+    return next.startCall(call, headers);
+  }
 
-boolean isLastCallCancelled() { return lastCall.isCancelled(); }
+  boolean isLastCallCancelled() {
+    return lastCall.isCancelled();
+  }
 
-boolean isReached(FailPoint point) { return stopped.containsValue(point); }
-
-
+  boolean isReached(FailPoint point) {
+    return stopped.containsValue(point);
+  }
 
   void resume(FailPoint point) {
     Optional.ofNullable(set.remove(point)).ifPresent(resumed -> resumed.complete(null));
   }
 
   /** Makes these steps fail, if they have a breakpoint. */
-void abort(List<FailPoint> points) { Maps.filterKeys(set, points::contains).values().forEach(resumed -> resumed.cancel(false)); }
+  void abort(List<FailPoint> points) {
+    Maps.filterKeys(set, points::contains).values().forEach(resumed -> resumed.cancel(false));
+  }
 
-void abortAll() { abort(List.of(FailPoint.values())); }
+  void abortAll() {
+    abort(List.of(FailPoint.values()));
+  }
 }

@@ -29,7 +29,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A request with its idempotency key. Sending it again is a retry or a replay. */
-record Call<Q extends Message, S extends Message>(Script script, Callee callee, MethodDescriptor<Q, S> method, Q request, String key) {
+record Call<Q extends Message, S extends Message>(
+    Script script, Callee callee, MethodDescriptor<Q, S> method, Q request, String key) {
 
   /** The message is null after an error. */
   record Answer<S>(Status status, S message) {
@@ -48,7 +49,8 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
     }
   }
 
-  static <Q extends Message, S extends Message> Call<Q, S> of(Script script, Callee callee, MethodDescriptor<Q, S> method, Q request) {
+  static <Q extends Message, S extends Message> Call<Q, S> of(
+      Script script, Callee callee, MethodDescriptor<Q, S> method, Q request) {
     return new Call<>(script, callee, method, request, UUID.randomUUID().toString());
   }
 
@@ -58,7 +60,13 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
     if (MethodRule.of(method).changes()) {
       headers.put(CallHeaders.IDEMPOTENCY_KEY, key);
     }
-    return ClientCalls.futureUnaryCall(MetadataUtils.newAttachHeadersInterceptor(headers).interceptCall(method, CallOptions.DEFAULT.withDeadline(Deadlines.after(timeout)), callee.channel()), request);
+    return ClientCalls.futureUnaryCall(
+        MetadataUtils.newAttachHeadersInterceptor(headers)
+            .interceptCall(
+                method,
+                CallOptions.DEFAULT.withDeadline(Deadlines.after(timeout)),
+                callee.channel()),
+        request);
   }
 
   /** Returns when the agent has reached that step of the call. */
@@ -66,9 +74,12 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
   Future<S> stopAt(SimulatedHost host, FailPoint step) {
     host.breakpoints.set(step);
     Future<S> attempt = begin(Script.PATIENCE);
-    Script.await("the call reaches " + step.id(), () -> attempt.isDone() || host.breakpoints.isReached(step));
+    Script.await(
+        "the call reaches " + step.id(),
+        () -> attempt.isDone() || host.breakpoints.isReached(step));
     if (attempt.isDone()) {
-      throw new AssertionError("the call has ended before " + step.id() + ": " + end(attempt).status());
+      throw new AssertionError(
+          "the call has ended before " + step.id() + ": " + end(attempt).status());
     }
     log("stops at " + step.id());
     return attempt;
@@ -77,7 +88,10 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
   Answer<S> end(Future<S> attempt) {
     try {
       S message = Uninterruptibles.getUninterruptibly(attempt);
-      log(message instanceof VmResponse response ? summary(response) : message instanceof CreateSetResponse ? "ok" : text(message));
+      log(
+          message instanceof VmResponse response
+              ? summary(response)
+              : message instanceof CreateSetResponse ? "ok" : text(message));
       return new Answer<>(Status.OK, message);
     } catch (ExecutionException e) {
       Status status = Status.fromThrowable(e);
@@ -91,10 +105,12 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
   @CanIgnoreReturnValue
   Answer<S> send() {
     AtomicReference<Answer<S>> last = new AtomicReference<>();
-    Script.await(method.getBareMethodName() + " gets a final answer", () -> {
-      last.set(end(begin(Script.PATIENCE)));
-      return !last.get().isRetryable();
-    });
+    Script.await(
+        method.getBareMethodName() + " gets a final answer",
+        () -> {
+          last.set(end(begin(Script.PATIENCE)));
+          return !last.get().isRetryable();
+        });
     return last.get();
   }
 
@@ -108,7 +124,9 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
   }
 
   void rejected(String why) {
-    assertThat(send().status().getCode()).as(why).isIn(Code.FAILED_PRECONDITION, Code.NOT_FOUND, Code.ABORTED);
+    assertThat(send().status().getCode())
+        .as(why)
+        .isIn(Code.FAILED_PRECONDITION, Code.NOT_FOUND, Code.ABORTED);
   }
 
   /** For a call that may wait for something that will not happen. */
@@ -117,15 +135,30 @@ record Call<Q extends Message, S extends Message>(Script script, Callee callee, 
   }
 
   private void log(String outcome) {
-    script.log("%s %s#%.4s(%s) -> %s".formatted(callee.id(), method.getBareMethodName(), key, text(request), outcome).replaceAll("/[^\" ]*/jails/", ""));
+    script.log(
+        "%s %s#%.4s(%s) -> %s"
+            .formatted(callee.id(), method.getBareMethodName(), key, text(request), outcome)
+            .replaceAll("/[^\" ]*/jails/", ""));
   }
 
   private static String summary(VmResponse response) {
     Vm vm = response.getVm();
-    return "%s %s head=%s saves=%s %s".formatted(vm.getState(), vm.getOwner().getHost(), vm.getHead().getId(), vm.getSavesList().stream().map(save -> save.getId() + (save.getDamaged() ? " (damaged)" : "")).toList(), response.getWarningsList());
+    return "%s %s head=%s saves=%s %s"
+        .formatted(
+            vm.getState(),
+            vm.getOwner().getHost(),
+            vm.getHead().getId(),
+            vm.getSavesList().stream()
+                .map(save -> save.getId() + (save.getDamaged() ? " (damaged)" : ""))
+                .toList(),
+            response.getWarningsList());
   }
 
   private static String text(Message message) {
-    return TextFormat.printer().emittingSingleLine(true).printToString(message).replaceAll("file_paths \\{.*?} ", "").strip();
+    return TextFormat.printer()
+        .emittingSingleLine(true)
+        .printToString(message)
+        .replaceAll("file_paths \\{.*?} ", "")
+        .strip();
   }
 }

@@ -86,7 +86,10 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
   }
 
   private void addDisk() throws IOException {
-    for (String name : script.shuffled(List.of("extra.qcow2", "extra.raw", "extra.vmdk", "OVMF_VARS.fd")).subList(0, 2)) {
+    for (String name :
+        script
+            .shuffled(List.of("extra.qcow2", "extra.raw", "extra.vmdk", "OVMF_VARS.fd"))
+            .subList(0, 2)) {
       Guest guest = vm.running();
       Pages content = Pages.of(Guest.PAGES, script::page);
       content.writeOnto(guest.directory.resolve(name));
@@ -127,9 +130,13 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
 
   private void racePrepares() throws IOException {
     vm.free();
-    var prepares = Stream.of(vm.hosts.get(0), vm.hosts.get(1), vm.anyHost()).map(calls::prepare).toList();
+    var prepares =
+        Stream.of(vm.hosts.get(0), vm.hosts.get(1), vm.anyHost()).map(calls::prepare).toList();
     var answers = prepares.stream().map(Call::sendConcurrently).toList();
-    assertThat(answers).as("rule 1: one prepare wins").filteredOn(answer -> answer.join().isOk()).hasSize(1);
+    assertThat(answers)
+        .as("rule 1: one prepare wins")
+        .filteredOn(answer -> answer.join().isOk())
+        .hasSize(1);
     for (int i = 0; i < prepares.size(); i++) {
       if (answers.get(i).join().isOk()) {
         vm.started(prepares.get(i), answers.get(i).join().ok());
@@ -143,7 +150,9 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
     var call = calls.save(guest.host, vm.pause().setRelease(script.oneIn(2)));
     var twin = call.sendConcurrently();
     vm.saved(call, call.ok(), guest.now());
-    assertThat(twin.join().ok().getSaveId()).as("one key makes one save").isEqualTo(vm.oracle.lastId());
+    assertThat(twin.join().ok().getSaveId())
+        .as("one key makes one save")
+        .isEqualTo(vm.oracle.lastId());
   }
 
   private void raceSaveAndRelease() throws IOException {

@@ -32,7 +32,10 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
     switch (script.below(10)) {
       case 0, 1 -> host.stallUploads(script.anyOf(SimulatedHost.UPLOAD_STEPS));
       case 2, 3 -> {
-        MethodDescriptor<?, ?> method = script.oneIn(2) ? OwnerServiceGrpc.getSyncVmMethod() : SetServiceGrpc.getUploadSnapshotMethod();
+        MethodDescriptor<?, ?> method =
+            script.oneIn(2)
+                ? OwnerServiceGrpc.getSyncVmMethod()
+                : SetServiceGrpc.getUploadSnapshotMethod();
         script.log(host.id() + " will lose the answer of " + method.getBareMethodName());
         host.link.loseNextAnswer(method);
       }
@@ -47,8 +50,6 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
   private FailPoint stepOfSave() {
     return script.oneIn(2) ? FailPoint.PUBLISH_AFTER_COPY : FailPoint.PUBLISH_AFTER_JOURNAL;
   }
-
-  
 
   private void killSave() throws Exception {
     Guest guest = vm.running();
@@ -72,7 +73,10 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
   /** The caller lets the guest continue, so the abandoned call must not release the VM. */
   private void abandonSave() throws IOException {
     Guest guest = vm.running();
-    abandon(calls.save(guest.host, vm.pause().setRelease(true)), guest.host, FailPoint.PUBLISH_AFTER_COPY);
+    abandon(
+        calls.save(guest.host, vm.pause().setRelease(true)),
+        guest.host,
+        FailPoint.PUBLISH_AFTER_COPY);
     vm.save(vm.pause());
   }
 
@@ -151,7 +155,11 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
   }
 
   private void repeatMessages() {
-    List<HostState> old = vm.hosts.stream().flatMap(host -> host.sent.stream()).filter(state -> state.getStep() != HostState.Step.STEP_READ).toList();
+    List<HostState> old =
+        vm.hosts.stream()
+            .flatMap(host -> host.sent.stream())
+            .filter(state -> state.getStep() != HostState.Step.STEP_READ)
+            .toList();
     vm.settle();
     for (HostState state : script.shuffled(old).stream().limit(8).toList()) {
       Call.of(script, vm.node, OwnerServiceGrpc.getSyncVmMethod(), state).send();

@@ -63,15 +63,19 @@ final class Guest {
   }
 
   void write(String disk) throws IOException {
-writeWithoutFlush(disk); if (script.oneIn(2)) { flush(disk); } }
+    writeWithoutFlush(disk);
+    if (script.oneIn(2)) {
+      flush(disk);
+    }
+  }
 
-void writeWithoutFlush(String disk) throws IOException {
+  void writeWithoutFlush(String disk) throws IOException {
     host.disk.awaitLaterTimestamp();
-    rememberIfFlushed(disk); int page = 1 + script.below(PAGES - 1); // the first has the superblock
+    rememberIfFlushed(disk);
+    int page = 1 + script.below(PAGES - 1); // the first has the superblock
     Pages content = now.files().get(disk).with(page, script.page());
     content.only(Set.of(page)).writeOnto(directory.resolve(disk));
     now = now.with(disk, content);
-    
   }
 
   void attach(String disk, Pages content) {
@@ -81,10 +85,13 @@ void writeWithoutFlush(String disk) throws IOException {
 
   private void flush(String disk) {
     host.disk.flushed(directory.resolve(disk));
-    }
+  }
 
-private void rememberIfFlushed(String disk) throws IOException { if (host.disk.isFlushed(directory.resolve(disk))) { flushed.put(disk, now.files().get(disk));
-  } }
+  private void rememberIfFlushed(String disk) throws IOException {
+    if (host.disk.isFlushed(directory.resolve(disk))) {
+      flushed.put(disk, now.files().get(disk));
+    }
+  }
 
   /** Writes a full snapshot, and returns the files for its save. */
   List<SnapshotFile> snapshot() throws IOException {
@@ -98,7 +105,13 @@ private void rememberIfFlushed(String disk) throws IOException { if (host.disk.i
     memory.writeOnto(directory.resolve(file));
     dirty.clear();
     mayDiff = false;
-    return List.of(SnapshotFile.newBuilder().setName(MEMORY).setSource(file).setDiff(file.equals(DIFF_FILE)).build(), SnapshotFile.newBuilder().setName(STATE).build());
+    return List.of(
+        SnapshotFile.newBuilder()
+            .setName(MEMORY)
+            .setSource(file)
+            .setDiff(file.equals(DIFF_FILE))
+            .build(),
+        SnapshotFile.newBuilder().setName(STATE).build());
   }
 
   List<SnapshotFile> diffIntoNewFile() throws IOException {
@@ -113,12 +126,11 @@ private void rememberIfFlushed(String disk) throws IOException { if (host.disk.i
   /** Takes the disks back to their last flush. Their timestamps do not reveal that. */
   void loseUnflushedWrites() throws IOException {
     for (String disk : now.disks()) {
-      rememberIfFlushed(disk); if (!flushed.get(disk).equals(now.files().get(disk))) {
+      rememberIfFlushed(disk);
+      if (!flushed.get(disk).equals(now.files().get(disk))) {
         HostDisk.revert(directory.resolve(disk), flushed.get(disk));
         now = now.with(disk, flushed.get(disk));
       }
     }
   }
-
-  
 }

@@ -37,20 +37,26 @@ final class HostDisk implements AutoCloseable {
     }
   }
 
-  boolean isFlushed(Path file) throws IOException { return flushed.contains(identity(file)); }
+  boolean isFlushed(Path file) throws IOException {
+    return flushed.contains(identity(file));
+  }
 
-/** Survives a rename, and changes with each write of a guest. */
+  /** Survives a rename, and changes with each write of a guest. */
   private static List<Object> identity(Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
-      return List.of(Files.getAttribute(file, "fileKey"), Arrays.hashCode(in.readNBytes(Guest.PAGES * Pages.BYTES)));
+      return List.of(
+          Files.getAttribute(file, "fileKey"),
+          Arrays.hashCode(in.readNBytes(Guest.PAGES * Pages.BYTES)));
     }
   }
 
   /** Leaves only zeros in the writable files below a directory that nobody has flushed. */
   void loseUnflushedFiles(Path directory) throws IOException {
     for (Path file : Trees.files(directory)) {
-      if (Files.size(file) > 0 && Files.getPosixFilePermissions(file).contains(PosixFilePermission.OWNER_WRITE) && !isFlushed(file)) {
-        
+      if (Files.size(file) > 0
+          && Files.getPosixFilePermissions(file).contains(PosixFilePermission.OWNER_WRITE)
+          && !isFlushed(file)) {
+
         revert(file, new Pages(Files.size(file), Map.of()));
       }
     }

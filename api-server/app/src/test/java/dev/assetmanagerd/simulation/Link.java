@@ -24,7 +24,8 @@ final class Link implements ClientInterceptor {
   private final Set<MethodDescriptor<?, ?>> losing = ConcurrentHashMap.newKeySet();
   private final AtomicInteger hurriedReports = new AtomicInteger();
   private final Consumer<HostState> tap;
-  private volatile boolean cut; private volatile boolean claimsDoubted;
+  private volatile boolean cut;
+  private volatile boolean claimsDoubted;
 
   /**
    * @param tap sees the messages about ownership, so that they can be delivered again later
@@ -47,20 +48,32 @@ final class Link implements ClientInterceptor {
     losing.add(method);
   }
 
-  /** Skips the seconds for which a node holds an idle agent's report, and waits for the exchange. */
+  /**
+   * Skips the seconds for which a node holds an idle agent's report, and waits for the exchange.
+   */
   void exchangeReports() {
     hurriedReports.set(2); // the second shows that the agent has handled the first answer
-    Script.await("the agent reports", () -> {
-      open.stream().filter(call -> call.idleReport).forEach(Carried::reset);
-      return hurriedReports.get() <= 0;
-    });
+    Script.await(
+        "the agent reports",
+        () -> {
+          open.stream().filter(call -> call.idleReport).forEach(Carried::reset);
+          return hurriedReports.get() <= 0;
+        });
   }
 
   /** Exchanges reports until the cluster has nothing more to tell the agent about its VMs. */
-void catchUp() { Script.await("the agent reports only claims that hold", () -> { exchangeReports(); return !claimsDoubted; }); }
+  void catchUp() {
+    Script.await(
+        "the agent reports only claims that hold",
+        () -> {
+          exchangeReports();
+          return !claimsDoubted;
+        });
+  }
 
-@Override
-  public <Q, S> ClientCall<Q, S> interceptCall(MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
+  @Override
+  public <Q, S> ClientCall<Q, S> interceptCall(
+      MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
     Context.CancellableContext connection = Context.current().withCancellation();
     Context previous = connection.attach();
     try {
@@ -94,27 +107,31 @@ void catchUp() { Script.await("the agent reports only claims that hold", () -> {
       if (cut) {
         reset();
       }
-      super.start(new SimpleForwardingClientCallListener<>(listener) {
-        @Override
-        public void onMessage(S answer) {
-          if (!losesAnswer) {
-            super.onMessage(answer);
-          }
-          if (hurriedReport) {
-            claimsDoubted = ((ReportResponse) answer).getDoubtedVmsCount() > 0; hurriedReports.decrementAndGet();
-          }
-        }
+      super.start(
+          new SimpleForwardingClientCallListener<>(listener) {
+            @Override
+            public void onMessage(S answer) {
+              if (!losesAnswer) {
+                super.onMessage(answer);
+              }
+              if (hurriedReport) {
+                claimsDoubted = ((ReportResponse) answer).getDoubtedVmsCount() > 0;
+                hurriedReports.decrementAndGet();
+              }
+            }
 
-        @Override
-        public void onClose(Status status, Metadata trailers) {
-          open.remove(Carried.this);
-          if (wasReset || losesAnswer) {
-            super.onClose(Status.UNAVAILABLE.withDescription("connection reset"), new Metadata());
-          } else {
-            super.onClose(status, trailers);
-          }
-        }
-      }, headers);
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+              open.remove(Carried.this);
+              if (wasReset || losesAnswer) {
+                super.onClose(
+                    Status.UNAVAILABLE.withDescription("connection reset"), new Metadata());
+              } else {
+                super.onClose(status, trailers);
+              }
+            }
+          },
+          headers);
     }
 
     @Override

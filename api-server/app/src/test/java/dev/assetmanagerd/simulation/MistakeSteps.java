@@ -68,7 +68,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
     request.getFilesBuilder(0).clearDiff();
     calls.save(guest.host, request).rejected("the memory is mostly holes");
     guest.touchMemory(1);
-    calls.save(guest.host, saving(guest.diffIntoNewFile())).rejected("the diff lacks the page of the rejected one");
+    calls
+        .save(guest.host, saving(guest.diffIntoNewFile()))
+        .rejected("the diff lacks the page of the rejected one");
   }
 
   private void prepareTwice() throws IOException {
@@ -80,9 +82,15 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
     Guest earlier = vm.running();
     vm.stop();
     vm.running().mayDiff = false;
-    calls.save(earlier.host, saving(earlier.snapshot()).setDirectory(earlier.directory.toString())).rejected("rule 1: only the owner saves");
-    calls.save(earlier.host, vm.pause().setOwnershipToken(earlier.token)).rejected("the token is that of an earlier run");
-    calls.release(earlier.host, ReleaseVmRequest.newBuilder().setOwnershipToken(earlier.token)).send();
+    calls
+        .save(earlier.host, saving(earlier.snapshot()).setDirectory(earlier.directory.toString()))
+        .rejected("rule 1: only the owner saves");
+    calls
+        .save(earlier.host, vm.pause().setOwnershipToken(earlier.token))
+        .rejected("the token is that of an earlier run");
+    calls
+        .release(earlier.host, ReleaseVmRequest.newBuilder().setOwnershipToken(earlier.token))
+        .send();
     vm.settle();
   }
 
@@ -93,7 +101,8 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
       unfit.set("NODE_LABELS", "gpu=no");
       unfit.start();
       calls.prepare(unfit).rejected("the VM's set requires a label");
-      Script.await("a failed prepare leaves the VM free", () -> !calls.get(vm.node).ok().getVm().hasOwner());
+      Script.await(
+          "a failed prepare leaves the VM free", () -> !calls.get(vm.node).ok().getVm().hasOwner());
     }
   }
 

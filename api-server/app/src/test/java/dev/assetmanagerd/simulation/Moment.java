@@ -34,7 +34,10 @@ record Moment(Map<String, Pages> files, VmSettings settings, Set<String> leftOut
   }
 
   List<String> disks() {
-    return files.keySet().stream().filter(name -> !List.of(KERNEL, MEMORY, STATE).contains(name)).sorted().toList();
+    return files.keySet().stream()
+        .filter(name -> !List.of(KERNEL, MEMORY, STATE).contains(name))
+        .sorted()
+        .toList();
   }
 
   Moment with(String name, Pages content) {
@@ -44,7 +47,8 @@ record Moment(Map<String, Pages> files, VmSettings settings, Set<String> leftOut
   }
 
   Moment without(String name) {
-    return new Moment(Map.copyOf(Maps.filterKeys(files, other -> !other.equals(name))), settings, leftOut);
+    return new Moment(
+        Map.copyOf(Maps.filterKeys(files, other -> !other.equals(name))), settings, leftOut);
   }
 
   Moment withoutMemory() {
@@ -89,17 +93,28 @@ record Moment(Map<String, Pages> files, VmSettings settings, Set<String> leftOut
   /** Empty if the files are exactly those of this moment. */
   List<String> differencesFrom(Map<String, Pages> placed) {
     List<String> differences = new ArrayList<>();
-    for (String name : Sets.difference(Sets.union(files.keySet(), placed.keySet()), Set.of(SETTINGS))) {
-      if (!files.containsKey(name) || !placed.containsKey(name) || !files.get(name).isMatchedBy(placed.get(name))) {
-        differences.add(name + " should be (" + files.get(name) + "), but is (" + placed.get(name) + ")");
+    for (String name :
+        Sets.difference(Sets.union(files.keySet(), placed.keySet()), Set.of(SETTINGS))) {
+      if (!files.containsKey(name)
+          || !placed.containsKey(name)
+          || !files.get(name).isMatchedBy(placed.get(name))) {
+        differences.add(
+            name + " should be (" + files.get(name) + "), but is (" + placed.get(name) + ")");
       }
     }
-    String code = placed.containsKey(SETTINGS) ? placed.get(SETTINGS).firstPage().toStringUtf8() : "";
-    settingWords().filter(word -> !word.isEmpty() && !code.contains("'" + word + "'")).forEach(word -> differences.add("the settings lack " + word));
+    String code =
+        placed.containsKey(SETTINGS) ? placed.get(SETTINGS).firstPage().toStringUtf8() : "";
+    settingWords()
+        .filter(word -> !word.isEmpty() && !code.contains("'" + word + "'"))
+        .forEach(word -> differences.add("the settings lack " + word));
     return differences;
   }
 
   private Stream<String> settingWords() {
-    return Streams.concat(Stream.of(settings.getUser()), settings.getCommandList().stream(), settings.getEnvMap().entrySet().stream().map(Object::toString), settings.getMountsList().stream().map(Mount::getPath));
+    return Streams.concat(
+        Stream.of(settings.getUser()),
+        settings.getCommandList().stream(),
+        settings.getEnvMap().entrySet().stream().map(Object::toString),
+        settings.getMountsList().stream().map(Mount::getPath));
   }
 }

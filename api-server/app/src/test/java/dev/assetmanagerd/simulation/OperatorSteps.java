@@ -40,13 +40,16 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
   }
 
   private static VmSettings mountingData() {
-    return VmSettings.newBuilder().addMounts(Mount.newBuilder().setDisk(Moment.DATA).setPath("/data")).build();
+    return VmSettings.newBuilder()
+        .addMounts(Mount.newBuilder().setDisk(Moment.DATA).setPath("/data"))
+        .build();
   }
 
   private void changeImage() throws Exception {
     if (!script.oneIn(4)) {
       vm.stop();
-      vm.start(vm.anyHost(), PrepareVmRequest.newBuilder().setSettings(mountingData())).write(Moment.DATA);
+      vm.start(vm.anyHost(), PrepareVmRequest.newBuilder().setSettings(mountingData()))
+          .write(Moment.DATA);
     }
     updateImage();
   }
@@ -54,7 +57,9 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
   private void updateImage() throws Exception {
     vm.free();
     Image image = vm.newImage();
-    vm.oracle.newHead(vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().setImage(image.id()))).getVm(), vm.oracle.last().withImage(image.content()));
+    vm.oracle.newHead(
+        vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().setImage(image.id()))).getVm(),
+        vm.oracle.last().withImage(image.content()));
     vm.running();
   }
 
@@ -63,7 +68,12 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
     vm.free();
     Moment before = vm.oracle.last();
     Pages larger = new Pages(1 << 20, before.files().get(Moment.ROOT).data());
-    vm.oracle.newHead(vm.send(calls.update(vm.node, UpdateVmRequest.newBuilder().putDiskBytes(Moment.ROOT, larger.size()))).getVm(), before.withoutMemory().with(Moment.ROOT, larger));
+    vm.oracle.newHead(
+        vm.send(
+                calls.update(
+                    vm.node, UpdateVmRequest.newBuilder().putDiskBytes(Moment.ROOT, larger.size())))
+            .getVm(),
+        before.withoutMemory().with(Moment.ROOT, larger));
   }
 
   private void restore() throws IOException {
@@ -75,7 +85,10 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
   private void fork() throws IOException {
     vm.settle();
     VmCalls fork = new VmCalls(script, calls.name() + "-fork");
-    Vm created = fork.create(vm.node, CreateVmRequest.newBuilder().setFrom("vm:" + calls.name())).ok().getVm();
+    Vm created =
+        fork.create(vm.node, CreateVmRequest.newBuilder().setFrom("vm:" + calls.name()))
+            .ok()
+            .getVm();
     fork.verify(vm.anyHost(), created.getHead().getId(), vm.oracle.last());
     fork.delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
   }
@@ -96,15 +109,25 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
     delete();
     SimulatedHost host = vm.anyHost();
     host.resumeUploads();
-    var place = calls.place(host, PrepareAssetsRequest.newBuilder().addAssetIds(vm.newImage().id()).setSettings(mountingData()));
-    Moment start = new Moment(Moment.read(place.ok().getFilePathsMap()), mountingData(), Set.of()).without(Moment.SETTINGS);
+    var place =
+        calls.place(
+            host,
+            PrepareAssetsRequest.newBuilder()
+                .addAssetIds(vm.newImage().id())
+                .setSettings(mountingData()));
+    Moment start =
+        new Moment(Moment.read(place.ok().getFilePathsMap()), mountingData(), Set.of())
+            .without(Moment.SETTINGS);
     Guest guest = new Guest(script, host, Path.of(place.request().getTargetPath()), "", start);
     guest.write(Moment.DATA);
 
     var request = PublishSnapshotRequest.newBuilder().setDirectory(guest.directory.toString());
     request.getVmBuilder().setName(calls.name());
     start.disks().forEach(disk -> request.addFilesBuilder().setName(disk));
-    String id = Call.of(script, host, SetServiceGrpc.getPublishSnapshotMethod(), request.build()).ok().getId();
+    String id =
+        Call.of(script, host, SetServiceGrpc.getPublishSnapshotMethod(), request.build())
+            .ok()
+            .getId();
     vm.oracle = new VmOracle(2);
     vm.oracle.accepted(id, guest.now().withoutMemory(), false);
     vm.start(host);
@@ -162,7 +185,10 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
   private void evictTwice() throws IOException {
     vm.free();
     Guest old = vm.running();
-    ReleaseVmRequest.Builder request = script.oneIn(2) ? byForce().setOwnershipToken(old.token) : byForce().setDirectory(old.directory.toString());
+    ReleaseVmRequest.Builder request =
+        script.oneIn(2)
+            ? byForce().setOwnershipToken(old.token)
+            : byForce().setDirectory(old.directory.toString());
     assertThat(evict(request)).isEmpty();
     vm.running();
     calls.release(vm.node, request).rejected("the release names an earlier run");
@@ -174,7 +200,9 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
     vm.settle();
     host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
     vm.save(vm.pause());
-    vm.send(calls.delete(script.oneIn(2) ? host : vm.node, DeleteVmRequest.newBuilder().setForce(true)));
+    vm.send(
+        calls.delete(
+            script.oneIn(2) ? host : vm.node, DeleteVmRequest.newBuilder().setForce(true)));
     vm.evicted();
     if (script.oneIn(2)) {
       host.resumeUploads();

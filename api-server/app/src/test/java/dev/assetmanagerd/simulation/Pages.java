@@ -75,7 +75,9 @@ record Pages(long size, Map<Integer, ByteString> data) {
   }
 
   boolean isMatchedBy(Pages actual) {
-    return equals(NEW_EXT4) ? actual.size == size && Ext4Header.of(actual.firstPage().toByteArray()).isPresent() : equals(actual);
+    return equals(NEW_EXT4)
+        ? actual.size == size && Ext4Header.of(actual.firstPage().toByteArray()).isPresent()
+        : equals(actual);
   }
 
   @Override

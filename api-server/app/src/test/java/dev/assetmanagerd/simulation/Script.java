@@ -29,7 +29,7 @@ final class Script {
 
   private static final int ROUNDS_AT_ONCE = 4;
 
-interface Action {
+  interface Action {
     void run() throws Exception;
   }
 
@@ -50,12 +50,15 @@ interface Action {
   }
 
   /** Plays several rounds at once, because each spends much of its time waiting for retries. */
-  static void playRounds(int defaultRounds,  Round round) throws Exception {
+  static void playRounds(int defaultRounds, Round round) throws Exception {
     long first = Long.getLong("simulation.seed", 1);
     int rounds = Integer.getInteger("simulation.rounds", defaultRounds);
     ExecutorService threads = Threads.pool("round-%d", ROUNDS_AT_ONCE);
     try {
-      List<Callable<String>> tasks = LongStream.range(first, first + rounds).<Callable<String>>mapToObj(seed -> () -> new Script(seed).failureOf(round)).toList();
+      List<Callable<String>> tasks =
+          LongStream.range(first, first + rounds)
+              .<Callable<String>>mapToObj(seed -> () -> new Script(seed).failureOf(round))
+              .toList();
       StringBuilder failures = new StringBuilder();
       for (Future<String> result : threads.invokeAll(tasks)) {
         failures.append(result.get());
@@ -74,9 +77,11 @@ interface Action {
       System.out.printf("Seed %d passed:%n%s%n", seed, String.join("\n", lines));
       return "";
     } catch (Exception | AssertionError e) {
-      String failure = "%nRepeat with -Dsimulation.seed=%d -Dsimulation.rounds=1%n%s%nFAILED: %s".formatted(seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
-System.out.println(failure); // at once, because the other rounds may take long
-return failure;
+      String failure =
+          "%nRepeat with -Dsimulation.seed=%d -Dsimulation.rounds=1%n%s%nFAILED: %s"
+              .formatted(seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
+      System.out.println(failure); // at once, because the other rounds may take long
+      return failure;
     }
   }
 
@@ -114,7 +119,12 @@ return failure;
   }
 
   static void await(String what, Callable<Boolean> condition) {
-    Awaitility.await(what).pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO)
-        .pollInterval((count, last) -> Duration.ofMillis(Math.min(100, 3L * count))).atMost(PATIENCE).until(condition);
+    Awaitility.await(what)
+        .pollInSameThread()
+        .dontCatchUncaughtExceptions()
+        .pollDelay(Duration.ZERO)
+        .pollInterval((count, last) -> Duration.ofMillis(Math.min(100, 3L * count)))
+        .atMost(PATIENCE)
+        .until(condition);
   }
 }

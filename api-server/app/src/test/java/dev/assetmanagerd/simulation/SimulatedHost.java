@@ -43,7 +43,8 @@ import java.util.concurrent.TimeUnit;
 
 /** A VM host with the real agent on real files. Only its network and its power are simulated. */
 final class SimulatedHost implements Callee, AutoCloseable {
-  static final List<FailPoint> UPLOAD_STEPS = List.of(FailPoint.PUBLISH_AFTER_PLAN, FailPoint.PUBLISH_AFTER_UPLOAD);
+  static final List<FailPoint> UPLOAD_STEPS =
+      List.of(FailPoint.PUBLISH_AFTER_PLAN, FailPoint.PUBLISH_AFTER_UPLOAD);
 
   final Path root;
   final HostDisk disk;
@@ -111,13 +112,26 @@ final class SimulatedHost implements Callee, AutoCloseable {
     ExecutorService calls = Executors.newCachedThreadPool(task -> new Thread(group, task, "call"));
     unused = leftovers.<AutoCloseable>add(calls::shutdownNow);
     EventLoopGroup io = new MultiThreadIoEventLoopGroup(1, calls, NioIoHandler.newFactory());
-unused = leftovers.<AutoCloseable>add(() -> io.shutdownGracefully(0, 0, TimeUnit.SECONDS).await());
-agent = calls.submit(() -> assemble(io)).get();
+    unused =
+        leftovers.<AutoCloseable>add(() -> io.shutdownGracefully(0, 0, TimeUnit.SECONDS).await());
+    agent = calls.submit(() -> assemble(io)).get();
 
-    NettyServerBuilder builder = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-    Server server = builder.addServices(agent.services()).intercept(new CallInterceptor()).intercept(breakpoints).executor(calls).build().start();
+    NettyServerBuilder builder =
+        NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    Server server =
+        builder
+            .addServices(agent.services())
+            .intercept(new CallInterceptor())
+            .intercept(breakpoints)
+            .executor(calls)
+            .build()
+            .start();
     unused = process.<AutoCloseable>add(server::shutdownNow);
-    channel = NettyChannelBuilder.forAddress(server.getListenSockets().get(0)).usePlaintext().directExecutor().build();
+    channel =
+        NettyChannelBuilder.forAddress(server.getListenSockets().get(0))
+            .usePlaintext()
+            .directExecutor()
+            .build();
     unused = process.<AutoCloseable>add(channel::shutdownNow);
     if (connected) {
       awaitContact();
@@ -130,9 +144,19 @@ agent = calls.submit(() -> assemble(io)).get();
     List<Path> roots = config.common().prepareRoots();
     Clock clock = Clock.systemUTC();
     Link network = link;
-    HostAgent assembled = new HostAgent(config.settings(), new HostAgent.Resources(
-        builder -> builder.usePlaintext().eventLoopGroup(io).intercept(network), ChannelSecurity.PLAIN, clock, id + "-boot-" + boots,
-        new Placement(roots, clock, process.add(new ReadyCopies(roots))), SignatureCheck.none(), new Meters(new CompositeMeterRegistry()), breakpoints, process::add));
+    HostAgent assembled =
+        new HostAgent(
+            config.settings(),
+            new HostAgent.Resources(
+                builder -> builder.usePlaintext().eventLoopGroup(io).intercept(network),
+                ChannelSecurity.PLAIN,
+                clock,
+                id + "-boot-" + boots,
+                new Placement(roots, clock, process.add(new ReadyCopies(roots))),
+                SignatureCheck.none(),
+                new Meters(new CompositeMeterRegistry()),
+                breakpoints,
+                process::add));
     assembled.start();
     return assembled;
   }
@@ -146,31 +170,46 @@ agent = calls.submit(() -> assemble(io)).get();
   private void stop() {
     link.cut();
     breakpoints.abort(UPLOAD_STEPS); // a stopping agent waits for its uploads
-process.close();
-    Script.await("the threads of " + id + " end", () -> {
-      Thread[] alive = new Thread[threads.activeCount() + 16];
-      return Arrays.stream(alive, 0, threads.enumerate(alive)).filter(thread -> thread.getName().matches("(agent|asset)-(?!timer).*")).allMatch(SimulatedHost::isParked); }); }
+    process.close();
+    Script.await(
+        "the threads of " + id + " end",
+        () -> {
+          Thread[] alive = new Thread[threads.activeCount() + 16];
+          return Arrays.stream(alive, 0, threads.enumerate(alive))
+              .filter(thread -> thread.getName().matches("(agent|asset)-(?!timer).*"))
+              .allMatch(SimulatedHost::isParked);
+        });
+  }
 
-/** At a breakpoint, or waiting for something that the dead agent will never do. */
-private static boolean isParked(Thread thread) {
-return !thread.isInterrupted() && Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING).contains(thread.getState())
-&& !thread.getName().equals("agent-watch"); // it still writes the state file
-}
+  /** At a breakpoint, or waiting for something that the dead agent will never do. */
+  private static boolean isParked(Thread thread) {
+    return !thread.isInterrupted()
+        && Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING).contains(thread.getState())
+        && !thread.getName().equals("agent-watch"); // it still writes the state file
+  }
 
   /** Call it after {@link #kill}. */
   void losePower(Guest guest) throws IOException {
-    script.log(id + " loses its unflushed data"); boots++;
+    script.log(id + " loses its unflushed data");
+    boots++;
     guest.loseUnflushedWrites();
-    for (Path directory : List.of(root.resolve("agent"), root.resolve("cache/pending"), guest.directory)) {
+    for (Path directory :
+        List.of(root.resolve("agent"), root.resolve("cache/pending"), guest.directory)) {
       disk.loseUnflushedFiles(directory);
     }
   }
 
   /** Boots from an earlier copy of the disk, with empty VM directories. */
-void rollBackTo(Path copy) throws Exception {
-kill(); boots++; Trees.copy(copy, root); DurableFiles.deleteRecursively(root.resolve("jails")); start(/* connected= */ false); link.heal(); }
+  void rollBackTo(Path copy) throws Exception {
+    kill();
+    boots++;
+    Trees.copy(copy, root);
+    DurableFiles.deleteRecursively(root.resolve("jails"));
+    start(/* connected= */ false);
+    link.heal();
+  }
 
-void partition() {
+  void partition() {
     script.log(id + " is partitioned");
     link.cut();
     Script.await(id + " notices the partition", () -> agent.outage().isPresent());
@@ -183,7 +222,9 @@ void partition() {
   }
 
   void awaitContact() {
-    Script.await(id + " reaches the cluster", () -> agent.outage().isEmpty() && Files.exists(root.resolve("agent/state")));
+    Script.await(
+        id + " reaches the cluster",
+        () -> agent.outage().isEmpty() && Files.exists(root.resolve("agent/state")));
   }
 
   void stallUploads(FailPoint step) {
@@ -196,13 +237,27 @@ void partition() {
   }
 
   List<String> pendingSaves() {
-    return Call.of(script, this, SetServiceGrpc.getListPendingSnapshotsMethod(), ListPendingSnapshotsRequest.getDefaultInstance()).ok().getSnapshotsList().stream().map(PendingSnapshot::getId).toList();
+    return Call.of(
+            script,
+            this,
+            SetServiceGrpc.getListPendingSnapshotsMethod(),
+            ListPendingSnapshotsRequest.getDefaultInstance())
+        .ok()
+        .getSnapshotsList()
+        .stream()
+        .map(PendingSnapshot::getId)
+        .toList();
   }
 
   Call<?, ?> discard(String save) {
-return Call.of(script, this, SetServiceGrpc.getDiscardSnapshotMethod(), DiscardSnapshotRequest.newBuilder().setId(save).build()); }
+    return Call.of(
+        script,
+        this,
+        SetServiceGrpc.getDiscardSnapshotMethod(),
+        DiscardSnapshotRequest.newBuilder().setId(save).build());
+  }
 
-@Override
+  @Override
   public void close() {
     try (leftovers) {
       if (link != null) {

@@ -19,7 +19,8 @@ import java.util.Map;
 
 /** A real cluster of one node, whose store is a directory. */
 final class SimulatedNode implements Callee, AutoCloseable {
-  private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
   final Path root;
   final Map<String, String> environment;
@@ -57,17 +58,33 @@ final class SimulatedNode implements Callee, AutoCloseable {
     process.add(new RunningNode(environment, point -> failPoints.hit(point))).awaitReady();
     channel = NettyChannelBuilder.forTarget(address()).usePlaintext().directExecutor().build();
     var unused = process.<AutoCloseable>add(channel::shutdownNow);
-    Script.await("the cluster has the highest format level", () -> health("format_level") == FormatLevels.HIGHEST); }
+    Script.await(
+        "the cluster has the highest format level",
+        () -> health("format_level") == FormatLevels.HIGHEST);
+  }
 
-Path data() { return root.resolve("data"); }
+  Path data() {
+    return root.resolve("data");
+  }
 
-long appliedIndex() throws Exception { return health("applied_index"); }
+  long appliedIndex() throws Exception {
+    return health("applied_index");
+  }
 
-private long health(String field) throws Exception {
-return JsonParser.parseString(http("GET", "/health", ByteString.EMPTY).body()).getAsJsonObject().get(field).getAsLong(); }
+  private long health(String field) throws Exception {
+    return JsonParser.parseString(http("GET", "/health", ByteString.EMPTY).body())
+        .getAsJsonObject()
+        .get(field)
+        .getAsLong();
+  }
 
   HttpResponse<String> http(String method, String path, ByteString body) throws Exception {
-    return HTTP.send(HttpRequest.newBuilder(URI.create("http://" + address() + path)).method(method, HttpRequest.BodyPublishers.ofByteArray(body.toByteArray())).timeout(Script.PATIENCE).build(), HttpResponse.BodyHandlers.ofString());
+    return HTTP.send(
+        HttpRequest.newBuilder(URI.create("http://" + address() + path))
+            .method(method, HttpRequest.BodyPublishers.ofByteArray(body.toByteArray()))
+            .timeout(Script.PATIENCE)
+            .build(),
+        HttpResponse.BodyHandlers.ofString());
   }
 
   /** The node can be started again afterwards. */

@@ -16,7 +16,11 @@ final class Trees {
   private Trees() {}
 
   static List<Path> files(Path root) {
-    return Streams.stream(com.google.common.io.Files.fileTraverser().breadthFirst(root.toFile())).map(File::toPath).filter(path -> Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)).sorted().toList();
+    return Streams.stream(com.google.common.io.Files.fileTraverser().breadthFirst(root.toFile()))
+        .map(File::toPath)
+        .filter(path -> Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS))
+        .sorted()
+        .toList();
   }
 
   /** Replaces the target with a copy of the source. */

@@ -28,14 +28,19 @@ import java.util.List;
 /** Builds the calls of VmService for one VM. */
 record VmCalls(Script script, String name) {
   Call<CreateVmRequest, VmResponse> create(Callee at, CreateVmRequest.Builder request) {
-    return Call.of(script, at, VmServiceGrpc.getCreateVmMethod(), request.setName(name).setMonitor(Image.VMM).build());
+    return Call.of(
+        script,
+        at,
+        VmServiceGrpc.getCreateVmMethod(),
+        request.setName(name).setMonitor(Image.VMM).build());
   }
 
   Call<PrepareVmRequest, PrepareVmResponse> prepare(SimulatedHost at) {
     return prepare(at, PrepareVmRequest.newBuilder());
   }
 
-  Call<PrepareVmRequest, PrepareVmResponse> prepare(SimulatedHost at, PrepareVmRequest.Builder request) {
+  Call<PrepareVmRequest, PrepareVmResponse> prepare(
+      SimulatedHost at, PrepareVmRequest.Builder request) {
     if (request.getTargetPath().isEmpty()) {
       request.setTargetPath(at.newDirectory().toString());
     }
@@ -51,7 +56,11 @@ record VmCalls(Script script, String name) {
   }
 
   Call<AwaitVmRequest, VmResponse> await(Callee at) {
-    return Call.of(script, at, VmServiceGrpc.getAwaitVmMethod(), AwaitVmRequest.newBuilder().setName(name).build());
+    return Call.of(
+        script,
+        at,
+        VmServiceGrpc.getAwaitVmMethod(),
+        AwaitVmRequest.newBuilder().setName(name).build());
   }
 
   Call<ReleaseVmRequest, VmResponse> release(Callee at) {
@@ -67,7 +76,11 @@ record VmCalls(Script script, String name) {
   }
 
   Call<GetVmRequest, VmResponse> get(Callee at) {
-    return Call.of(script, at, VmServiceGrpc.getGetVmMethod(), GetVmRequest.newBuilder().setName(name).build());
+    return Call.of(
+        script,
+        at,
+        VmServiceGrpc.getGetVmMethod(),
+        GetVmRequest.newBuilder().setName(name).build());
   }
 
   Call<UpdateVmRequest, VmResponse> update(Callee at, UpdateVmRequest.Builder request) {
@@ -75,7 +88,11 @@ record VmCalls(Script script, String name) {
   }
 
   Call<RestoreVmRequest, VmResponse> restore(Callee at, String save) {
-    return Call.of(script, at, VmServiceGrpc.getRestoreVmMethod(), RestoreVmRequest.newBuilder().setName(name).setCheckpoint(save).build());
+    return Call.of(
+        script,
+        at,
+        VmServiceGrpc.getRestoreVmMethod(),
+        RestoreVmRequest.newBuilder().setName(name).setCheckpoint(save).build());
   }
 
   Call<DeleteVmRequest, VmResponse> delete(Callee at, DeleteVmRequest.Builder request) {
@@ -83,18 +100,29 @@ record VmCalls(Script script, String name) {
   }
 
   Call<UndeleteVmRequest, VmResponse> undelete(Callee at) {
-    return Call.of(script, at, VmServiceGrpc.getUndeleteVmMethod(), UndeleteVmRequest.newBuilder().setName(name).build());
+    return Call.of(
+        script,
+        at,
+        VmServiceGrpc.getUndeleteVmMethod(),
+        UndeleteVmRequest.newBuilder().setName(name).build());
   }
 
   /** Places a set or a save without claiming the VM. */
-  Call<PrepareAssetsRequest, PrepareAssetsResponse> place(SimulatedHost at, PrepareAssetsRequest.Builder request) {
-    return Call.of(script, at, AssetManagerServiceGrpc.getPrepareAssetsMethod(), request.setTargetPath(at.newDirectory().toString()).setMonitor(Image.VMM).build());
+  Call<PrepareAssetsRequest, PrepareAssetsResponse> place(
+      SimulatedHost at, PrepareAssetsRequest.Builder request) {
+    return Call.of(
+        script,
+        at,
+        AssetManagerServiceGrpc.getPrepareAssetsMethod(),
+        request.setTargetPath(at.newDirectory().toString()).setMonitor(Image.VMM).build());
   }
 
   /** Checks that a save still has exactly this content. */
   void verify(SimulatedHost at, String save, Moment expected) throws IOException {
     var call = place(at, PrepareAssetsRequest.newBuilder().addAssetIds(save));
-    assertThat(expected.differencesFrom(Moment.read(call.ok().getFilePathsMap()))).as("the files of the save " + save).isEmpty();
+    assertThat(expected.differencesFrom(Moment.read(call.ok().getFilePathsMap())))
+        .as("the files of the save " + save)
+        .isEmpty();
     DurableFiles.deleteRecursively(Path.of(call.request().getTargetPath()));
   }
 }

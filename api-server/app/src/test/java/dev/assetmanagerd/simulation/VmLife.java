@@ -78,7 +78,10 @@ final class VmLife implements AutoCloseable {
     Image image = newImage();
     int keep = 1 + script.below(3);
     oracle = new VmOracle(keep);
-    oracle.newHead(send(calls.create(node, CreateVmRequest.newBuilder().setFrom(image.id()).setKeep(keep))).getVm(), image.content());
+    oracle.newHead(
+        send(calls.create(node, CreateVmRequest.newBuilder().setFrom(image.id()).setKeep(keep)))
+            .getVm(),
+        image.content());
   }
 
   /** Makes a call that must succeed, and keeps it for replays. */
@@ -88,9 +91,11 @@ final class VmLife implements AutoCloseable {
     return call.ok();
   }
 
-  Guest guest() { return guest; }
+  Guest guest() {
+    return guest;
+  }
 
-/** Starts the VM unless it runs, and lets it work. */
+  /** Starts the VM unless it runs, and lets it work. */
   @CanIgnoreReturnValue
   Guest running() throws IOException {
     if (!running) {
@@ -115,10 +120,17 @@ final class VmLife implements AutoCloseable {
   }
 
   @CanIgnoreReturnValue
-  Guest started(Call<PrepareVmRequest, PrepareVmResponse> call, PrepareVmResponse response) throws IOException {
+  Guest started(Call<PrepareVmRequest, PrepareVmResponse> call, PrepareVmResponse response)
+      throws IOException {
     assertThat(running).as("rule 1: the VM runs elsewhere").isFalse();
     answered.add(call);
-    guest = new Guest(script, (SimulatedHost) call.callee(), Path.of(call.request().getTargetPath()), response.getOwnershipToken(), oracle.prepared(call.request(), response));
+    guest =
+        new Guest(
+            script,
+            (SimulatedHost) call.callee(),
+            Path.of(call.request().getTargetPath()),
+            response.getOwnershipToken(),
+            oracle.prepared(call.request(), response));
     running = true;
     unsettled = true;
     return guest;
@@ -147,8 +159,12 @@ final class VmLife implements AutoCloseable {
 
   void saved(Call<SaveVmRequest, SaveVmResponse> call, SaveVmResponse response, Moment content) {
     SaveVmRequest request = call.request();
-    boolean memory = request.getFilesList().stream().anyMatch(file -> file.getName().equals(Moment.MEMORY));
-    oracle.accepted(response.getSaveId(), memory ? content : content.withoutMemory(), !request.getCheckpoint().isEmpty());
+    boolean memory =
+        request.getFilesList().stream().anyMatch(file -> file.getName().equals(Moment.MEMORY));
+    oracle.accepted(
+        response.getSaveId(),
+        memory ? content : content.withoutMemory(),
+        !request.getCheckpoint().isEmpty());
     answered.add(call);
     guest.mayDiff = memory;
     running = !request.getRelease();
@@ -190,7 +206,9 @@ final class VmLife implements AutoCloseable {
     Vm vm = calls.get(node).ok().getVm();
     oracle.durable(vm);
     oracle.listed(vm);
-    assertThat(vm.getOwner().getHost()).as("rule 1: the owner").isEqualTo(running ? guest.host.id() : "");
+    assertThat(vm.getOwner().getHost())
+        .as("rule 1: the owner")
+        .isEqualTo(running ? guest.host.id() : "");
   }
 
   /** Reads every retained save on a host that has cached nothing. */

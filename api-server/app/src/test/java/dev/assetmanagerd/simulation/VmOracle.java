@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What docs/api/vms.md promises about the saves of one VM. It knows only what the guest has
- * written and what callers were told.
+ * What docs/api/vms.md promises about the saves of one VM. It knows only what the guest has written
+ * and what callers were told.
  */
 final class VmOracle {
   private final int keep;
@@ -55,7 +55,9 @@ final class VmOracle {
   }
 
   void durable(Vm vm) {
-    assertThat(vm.getHead().getId()).as("rule 2: the head is the last accepted save").isEqualTo(lastId());
+    assertThat(vm.getHead().getId())
+        .as("rule 2: the head is the last accepted save")
+        .isEqualTo(lastId());
     durable = history.size();
   }
 
@@ -71,7 +73,9 @@ final class VmOracle {
   /** After a forced release or delete, the VM continues from its head. Returns the lost saves. */
   List<String> forced(Vm vm) {
     String head = vm.getHead().getId();
-    assertThat(history.subList(durable - 1, history.size())).as("force loses no durable save").contains(head);
+    assertThat(history.subList(durable - 1, history.size()))
+        .as("force loses no durable save")
+        .contains(head);
     List<String> lost = List.copyOf(history.subList(history.indexOf(head) + 1, history.size()));
     history.removeAll(lost);
     checkpoints.removeAll(lost);
@@ -81,25 +85,33 @@ final class VmOracle {
 
   /** Checks rules 2, 3 and 5, and returns what the guest starts with. */
   Moment prepared(PrepareVmRequest request, PrepareVmResponse response) throws IOException {
-    assertThat(response.getSaveId()).as("rule 2: a prepare gives the last accepted save").isEqualTo(lastId());
+    assertThat(response.getSaveId())
+        .as("rule 2: a prepare gives the last accepted save")
+        .isEqualTo(lastId());
     Moment expected = last().preparedWith(request);
     Map<String, Pages> placed = Moment.read(response.getFilePathsMap());
     assertThat(expected.differencesFrom(placed)).as("the prepared files").isEmpty();
     assertThat(response.getAction()).isEqualTo(expected.resumes() ? "resume" : "boot");
     for (String disk : expected.leftOut()) {
-      assertThat(response.getWarningsList()).as("a warning that " + disk + " is missing").anyMatch(warning -> warning.contains(disk));
+      assertThat(response.getWarningsList())
+          .as("a warning that " + disk + " is missing")
+          .anyMatch(warning -> warning.contains(disk));
     }
     return new Moment(placed, expected.settings(), Set.of()).without(Moment.SETTINGS);
   }
 
   /** The saves that rule 6 protects, once all are durable. */
   List<String> retained() {
-    return history.stream().filter(id -> checkpoints.contains(id) || history.indexOf(id) >= history.size() - keep).toList();
+    return history.stream()
+        .filter(id -> checkpoints.contains(id) || history.indexOf(id) >= history.size() - keep)
+        .toList();
   }
 
   void listed(Vm vm) {
     assertThat(vm.getSavesList().stream().map(Save::getId))
-        .as("rule 6: retention keeps these saves").containsAll(retained())
-        .as("rules 1 and 4: only this VM's owners add saves").isSubsetOf(history);
+        .as("rule 6: retention keeps these saves")
+        .containsAll(retained())
+        .as("rules 1 and 4: only this VM's owners add saves")
+        .isSubsetOf(history);
   }
 }

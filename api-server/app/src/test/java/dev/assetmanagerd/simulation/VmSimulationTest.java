@@ -17,14 +17,16 @@ class VmSimulationTest {
 
   @Test
   void aVmComesBackExactlyAsItWasSaved(@TempDir Path temporary) throws Exception {
-Path directory = temporary.toRealPath();
+    Path directory = temporary.toRealPath();
     try (SimulatedNode node = new SimulatedNode(directory.resolve("node"))) {
       node.start();
-      Script.playRounds(ROUNDS, script -> {
-        try (VmLife vm = new VmLife(script, directory, node)) {
-          play(script, vm);
-        }
-      });
+      Script.playRounds(
+          ROUNDS,
+          script -> {
+            try (VmLife vm = new VmLife(script, directory, node)) {
+              play(script, vm);
+            }
+          });
     }
   }
 
@@ -37,9 +39,9 @@ Path directory = temporary.toRealPath();
 
     steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
 
-script.play(new Step("create the VM", vm::begin));
+    script.play(new Step("create the VM", vm::begin));
     for (Step step : script.shuffled(steps)) {
-      
+
       faults.disturb();
       if (script.oneIn(4)) {
         script.play(new Step("save", () -> vm.save(vm.pause().setRelease(script.oneIn(3)))));

@@ -14,8 +14,8 @@ import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.ClientCall;
-import io.grpc.Deadline;
 import io.grpc.Context;
+import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
@@ -63,8 +63,8 @@ public final class ChangeFollower implements AutoCloseable {
   private final Listener listener;
   private final CountDownLatch stopping = new CountDownLatch(1);
 
-/** Ends a call at the stop, when no timer is left to retry it. */
-private final Context.CancellableContext calls = Context.ROOT.withCancellation();
+  /** Ends a call at the stop, when no timer is left to retry it. */
+  private final Context.CancellableContext calls = Context.ROOT.withCancellation();
 
   /** Responses, the status at the end, and anything else to end a wait. */
   private volatile BlockingQueue<Object> events = new LinkedBlockingQueue<>();
@@ -228,7 +228,8 @@ private final Context.CancellableContext calls = Context.ROOT.withCancellation()
 
   @Override
   public void close() {
-    stopping.countDown(); calls.close();
+    stopping.countDown();
+    calls.close();
     wake();
     file.save(catalog);
   }

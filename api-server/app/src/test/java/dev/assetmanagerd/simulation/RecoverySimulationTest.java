@@ -1,0 +1,60 @@
+package dev.assetmanagerd.simulation;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.simulation.Incident.RegistryFault;
+import dev.assetmanagerd.simulation.Incident.StoreFault;
+import dev.assetmanagerd.simulation.Script.Step;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Checks the three guarantees of docs/operations/disaster-recovery.md on real agents and nodes. Any
+ * eight consecutive seeds combine each fault of the registry with each fault of the store.
+ */
+@Tag("slow")
+class RecoverySimulationTest {
+  private static final String POLL_INTERVAL = "assetmanagerd.store-poll-millis";
+  private static final int ROUNDS = 4;
+
+  @BeforeAll
+  static void pollTheStoreOften() {
+    System.setProperty(POLL_INTERVAL, "1000");
+  }
+
+  @AfterAll
+  static void restoreThePollInterval() {
+    System.clearProperty(POLL_INTERVAL);
+  }
+
+  @Test
+  void recoveryNeverDestroysNewerData(@TempDir Path directory) throws Exception {
+    Script.playRounds(
+        ROUNDS,
+        script -> {
+          try (Site site = new Site(script, directory.toRealPath().resolve("site" + script.seed))) {
+            site.begin();
+            for (Incident incident : incidents(script, site)) {
+              script.play(new Step("normal operation", site::work));
+              incident.play();
+            }
+          }
+        });
+  }
+
+  private static List<Incident> incidents(Script script, Site site) {
+    List<Incident> all = new ArrayList<>();
+    for (RegistryFault registry : RegistryFault.values()) {
+      for (StoreFault store : StoreFault.values()) {
+        all.add(new Incident(script, site, registry, store));
+      }
+    }
+    int index = Math.floorMod(script.seed, all.size() / 2);
+    return script.shuffled(List.of(all.get(index), Lists.reverse(all).get(index)));
+  }
+}

@@ -1,0 +1,204 @@
+package dev.assetmanagerd.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.Save;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** One VM of the recovery simulation, and what its caller and its operator do with it. */
+final class SiteVm {
+  /** For calls that may wait until the operator has done more. */
+  private static final Duration BRIEFLY = Duration.ofSeconds(2);
+
+  final VmCalls calls;
+  private final Script script;
+  private final RecoveryOracle oracle;
+
+  /** The saves that no caller has seen become durable, with their hosts. */
+  private final Map<String, SimulatedHost> unconfirmed = new HashMap<>();
+
+  /** Null unless the VM runs. */
+  private Guest guest;
+
+  private String lastSave;
+
+  /** Whether the cluster may have another history than the owner, which then cannot continue. */
+  private boolean disputed;
+
+  SiteVm(Script script, RecoveryOracle oracle, String name) {
+    this.script = script;
+    this.oracle = oracle;
+    this.calls = new VmCalls(script, name);
+  }
+
+  void create(SimulatedNode node) throws Exception {
+    Image image = Image.upload(script, node, calls.name() + "-image", false);
+    Vm vm =
+        calls
+            .create(
+                node, CreateVmRequest.newBuilder().setFrom(image.id()).setKeep(RecoveryOracle.KEEP))
+            .ok()
+            .getVm();
+    oracle.add(calls.name(), vm.getHead().getId(), "", image.content(), false);
+  }
+
+  boolean runs() {
+    return guest != null;
+  }
+
+  void start(SimulatedHost host) throws IOException {
+    if (!runs()) {
+      oracle.checkStore();
+      var call = calls.prepare(host);
+      started(host, call.request(), call.ok());
+    }
+  }
+
+  private void started(SimulatedHost host, PrepareVmRequest request, PrepareVmResponse response)
+      throws IOException {
+    oracle.checkResumed(response);
+    lastSave = response.getSaveId();
+    guest =
+        new Guest(
+            script,
+            host,
+            Path.of(request.getTargetPath()),
+            response.getOwnershipToken(),
+            oracle.content(lastSave));
+    disputed = false;
+  }
+
+  /** Needs no cluster. */
+  void save() throws IOException {
+    guest.work();
+    boolean checkpoint = script.oneIn(8);
+    var answer =
+        calls
+            .save(
+                guest.host,
+                VmCalls.saving(guest.snapshot()).setCheckpoint(checkpoint ? "kept" : ""))
+            .send();
+    if (answer.isOk() || !disputed) {
+      oracle.add(calls.name(), answer.ok().getSaveId(), lastSave, guest.now(), checkpoint);
+      lastSave = answer.ok().getSaveId();
+      unconfirmed.put(lastSave, guest.host);
+    }
+  }
+
+  void saveDurably() throws IOException {
+    save();
+    assertThat(calls.await(guest.host).ok().getVm().getHead().getId()).isEqualTo(lastSave);
+    oracle.chosen(lastSave, calls.get(guest.host).ok().getVm());
+    oracle.checkStore();
+    assertThat(oracle.hasReachedStore(lastSave))
+        .as("a durable save is intact in the store")
+        .isTrue();
+    unconfirmed.clear();
+  }
+
+  void release() {
+    calls.release(guest.host).ok();
+    calls.await(guest.host).ok();
+    guest = null;
+  }
+
+  /** A caller who does not know of the incident. The cluster may refuse, but not resume wrongly. */
+  void tryToRun(SimulatedHost host) throws IOException {
+    if (!runs()) {
+      oracle.checkStore();
+      var call = calls.prepare(host);
+      var answer = call.end(call.begin(BRIEFLY));
+      if (!answer.isOk()) {
+        return;
+      }
+      started(host, call.request(), answer.ok());
+      dispute();
+    }
+    save();
+    var await = calls.await(guest.host);
+    var unused = await.end(await.begin(BRIEFLY));
+  }
+
+  void dispute() {
+    disputed = true;
+  }
+
+  void hostRolledBack(SimulatedHost host) {
+    unconfirmed.values().removeIf(host::equals);
+    if (runs() && guest.host.equals(host)) {
+      guest = null;
+    }
+  }
+
+  /**
+   * Checks the VM after a complete recovery. Returns false if the incident has left nothing of it.
+   */
+  boolean checkAndResume(SimulatedNode node, List<SimulatedHost> hosts) throws IOException {
+    List<String> pending =
+        hosts.stream()
+            .flatMap(host -> host.pendingSaves().stream())
+            .filter(id -> oracle.vmOf(id).equals(calls.name()))
+            .toList();
+    oracle.checkStore();
+    assertThat(unconfirmed.keySet())
+        .as("guarantee 3: a host keeps a save until the store has it")
+        .allMatch(id -> pending.contains(id) || oracle.hasReachedStore(id));
+    if (runs() && !disputed) {
+      hosts.forEach(host -> calls.prepare(host).rejected("guarantee 3: the owner keeps its VM"));
+      saveDurably();
+    } else {
+      evict(hosts, pending);
+    }
+
+    var found = calls.get(node).send();
+    VmResponse vm = found.isOk() ? found.ok() : VmResponse.getDefaultInstance();
+    List<String> intact =
+        vm.getVm().getSavesList().stream()
+            .filter(save -> !save.getDamaged())
+            .map(Save::getId)
+            .toList();
+    oracle.checkStore();
+    assertThat(intact)
+        .as("guarantee 1: the intact saves of " + calls.name())
+        .containsAll(oracle.retained(calls.name()));
+    for (String id : intact) {
+      calls.verify(hosts.get(0), id, oracle.content(id));
+    }
+    if (intact.isEmpty()) {
+      return false;
+    }
+    if (!runs() && (vm.getVm().getHead().getDamaged() || vm.getWarningsCount() > 0)) {
+      restore(node, vm.getVm(), script.anyOf(intact));
+    } else if (unconfirmed.containsKey(vm.getVm().getHead().getId())) {
+      oracle.chosen(vm.getVm().getHead().getId(), vm.getVm());
+    }
+    start(script.anyOf(hosts));
+    saveDurably();
+    return true;
+  }
+
+  private void evict(List<SimulatedHost> hosts, List<String> pending) {
+    guest = null;
+    for (SimulatedHost host : hosts) {
+      calls.release(host, VmCalls.byForce()).send();
+      Lists.reverse(pending).forEach(id -> host.discard(id).send());
+    }
+  }
+
+  private void restore(SimulatedNode node, Vm vm, String save) {
+    String head = calls.restore(node, save).ok().getVm().getHead().getId();
+    oracle.add(calls.name(), head, save, oracle.content(save), false);
+    oracle.chosen(head, vm);
+  }
+}
