@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.pull.Busybox;
 import dev.assetmanagerd.rootfs.Ext4Writer;
@@ -311,6 +312,65 @@ class VmSettingsTest extends SnapshotFixture {
 
     assertThat(Files.readAllBytes(vm(agent, "new/data"))[15 * MIB]).isEqualTo((byte) 7);
     assertThat(Files.readAllBytes(vm(agent, "new/disk"))[15 * MIB]).isZero();
+  }
+
+  @Test
+  void newImageKeepsAMountedDiskThatIsNamedLikeAKernel() throws Exception {
+    TestAgent agent = agent("sources", ROOMY);
+    run("set", "create", "root=app", "--empty=kernel-src.ext4=16MiB", "--id=sources");
+    ok(VmFixture.call(agent, "Create", "sources", ", 'from': 'sources'"));
+    ok(
+        VmFixture.prepareVm(
+            agent,
+            "sources",
+            "vm",
+            ", 'settings': {'mounts': [{'disk': '/dev/vdb', 'path': '/src'}]}"));
+    write(vm(agent, "vm/kernel-src.ext4"), 15 * MIB, new byte[] {7});
+    VmFixture.save(agent, "sources", VmFixture.RELEASE);
+
+    ok(VmFixture.call(agent, "Update", "sources", ", 'image': 'sources'"));
+    ok(VmFixture.prepareVm(agent, "sources", "new", ""));
+
+    assertThat(Files.readAllBytes(vm(agent, "new/kernel-src.ext4"))[15 * MIB]).isEqualTo((byte) 7);
+  }
+
+  @Test
+  void savedMountFindsAVolumeThatIsCreatedAgain() throws Exception {
+    TestAgent agent = agent("emptied", ROOMY);
+    String volume = ", 'disks': [{'name': 'data', 'emptyBytes': 16777216}]";
+    run("set", "create", "root=app", "--id=emptied");
+    ok(VmFixture.call(agent, "Create", "emptied", ", 'from': 'emptied'"));
+    ok(
+        VmFixture.prepareVm(
+            agent,
+            "emptied",
+            "vm",
+            volume + ", 'settings': {'mounts': [{'disk': 'data', 'path': '/data'}]}"));
+    VmFixture.save(agent, "emptied", VmFixture.RELEASE + ", 'omit': ['data']");
+
+    ok(VmFixture.prepareVm(agent, "emptied", "new", volume));
+
+    Ext4Header disk = Ext4Header.of(vm(agent, "new/data")).orElseThrow();
+    assertThat(disk.label()).isEqualTo(Ext4Header.VOLUME_LABEL);
+    assertThat(vm(agent, "new/" + SettingsFile.NAME)).content().contains("UUID=" + disk.uuid());
+  }
+
+  @Test
+  void repeatedPrepareDoesNotCopyTheLinkedSettingsOfAnotherVm() throws Exception {
+    TestAgent agent = agent("linking", ROOMY);
+    ok(prepare(agent, "set", "other", SETTINGS));
+    ok(VmFixture.call(agent, "Create", "linking", ", 'from': 'set'"));
+    ok(VmFixture.prepareVm(agent, "linking", "vm", ""));
+    assertThat(vm(agent, "vm").toFile().setWritable(true, /* ownerOnly= */ false)).isTrue();
+    Path link =
+        Files.createLink(
+            vm(agent, "vm/" + SettingsFile.NAME), vm(agent, "other/" + SettingsFile.NAME));
+
+    assertThat(VmFixture.prepareVm(agent, "linking", "vm", "").body())
+        .contains("failed_precondition", "hard links");
+
+    ok(VmFixture.prepareVm(agent, "linking", "vm", ", 'replaceSettings': true"));
+    assertThat(link).content().doesNotContain(SECRET);
   }
 
   @Test

@@ -72,7 +72,7 @@ record SavedDisks(AssetFiles store, GetSetResponse save) {
               && !roots.contains(file)
               && !overlays.equals(Set.of(file))
               && !memory.contains(file.getName())
-              && FileRole.of(file.getName(), false) != FileRole.BOOT;
+              && (header != null || FileRole.of(file.getName(), false) != FileRole.BOOT);
       if (!file.getShared() && (mounted || mayBeMounted)) {
         volumeNames.add(file.getName());
       } else if (overlays.contains(file)) {

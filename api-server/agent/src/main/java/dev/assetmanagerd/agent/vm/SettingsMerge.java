@@ -52,6 +52,15 @@ record SettingsMerge(
   private Optional<VmSettings> placed() throws IOException {
     try (VmFiles directory = preparation.open(CallScope.current(), request.getTargetPath())) {
       Optional<VmFile> file = directory.find(SettingsFile.NAME);
+      // The merge would give the VM's user a copy of the file's secrets.
+      if (file.isPresent()
+          && file.get().hasOtherLinks()
+          && !directory.isLinkedByOwner(file.get())) {
+        throw ApiErrors.failedPrecondition(
+            "target_path: "
+                + SettingsFile.NAME
+                + " has other hard links, so it may belong to somebody else; give all settings again, with --replace-settings");
+      }
       return file.isEmpty()
           ? Optional.empty()
           : SettingsFile.read(file.get().head(SettingsFile.MAX_FILE_BYTES));

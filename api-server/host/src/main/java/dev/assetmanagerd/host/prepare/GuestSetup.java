@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -17,6 +18,8 @@ import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,12 +36,19 @@ final class GuestSetup {
   private final PrepareAssetsRequest request;
   private final Layout layout;
 
+  /** From the call's settings, or else from those of its save. */
+  private final List<Mount> mounts;
+
   /** By file name. Only the files that matter are read. */
   private final Map<String, Ext4Header> headers = new TreeMap<>();
 
   GuestSetup(PrepareAssetsRequest request, Layout layout, FetchedFiles fetched) throws IOException {
     this.request = request;
     this.layout = layout;
+    this.mounts =
+        request.hasSettings()
+            ? request.getSettings().getMountsList()
+            : savedMounts(layout, fetched);
     List<Layout.Entry> extended =
         layout.entries.stream()
             .filter(entry -> entry.file().getExtendToBytes() > entry.file().getSizeBytes())
@@ -59,6 +69,21 @@ final class GuestSetup {
                       ApiErrors.quoted(entry.file().getName())
                           + " is longer now, but its file system is not, and "
                           + why));
+    }
+  }
+
+  /** They decide how an empty disk is formatted, so they are read only if there is one. */
+  private static List<Mount> savedMounts(Layout layout, FetchedFiles fetched) throws IOException {
+    int at =
+        Iterables.indexOf(
+            layout.entries, entry -> entry.file().getName().equals(SettingsFile.NAME));
+    if (at < 0 || layout.emptyDisks.isEmpty()) {
+      return List.of();
+    }
+    try (InputStream in = Files.newInputStream(fetched.path(at))) {
+      return SettingsFile.read(in.readNBytes(SettingsFile.MAX_FILE_BYTES))
+          .map(VmSettings::getMountsList)
+          .orElse(List.of());
     }
   }
 
@@ -118,7 +143,7 @@ final class GuestSetup {
   /** Saved settings name a disk by its UUID. */
   boolean isMounted(String file) {
     Ext4Header header = headers.get(file);
-    return request.getSettings().getMountsList().stream()
+    return mounts.stream()
         .map(Mount::getDisk)
         .anyMatch(
             disk ->
