@@ -8,7 +8,7 @@
     code=$?
     # The backup is from before an upgrade, but the store is from after it.
     case $said in *'needs format level'*) said=$(assetmanagerd cluster upgrade --timeout 10m 2>&1 && recover) && code=0 || code=$? ;; esac
-    echo "$said" | grep -v '^ *[0-9]*% '
+    echo "$said" | grep -v -e '^ *[0-9]*% ' -e '^waiting '
     exit $code
   environment: "{{ assetmanagerd__cli }}"
   register: assetmanagerd__recovery
