@@ -134,6 +134,9 @@ final class VmRecoveryTest {
     assertThat(Cli.run(cluster.nodes(), "vm", "recover", "--release").output())
         .containsPattern("running +damaged");
     bucket.copyTo(replica, key -> true);
+    assertThat(Cli.run(cluster.nodes(), "vm", "recover").output())
+        .contains("the cluster owns")
+        .doesNotContain("damaged");
     Cli.ok(cluster.nodes(), "gc sweep --min-age 1s");
 
     assertThat(prepareDisk(host, "running")).hasContent("latest");
@@ -327,7 +330,7 @@ final class VmRecoveryTest {
       Path directory = newDirectory();
       Cli.ok(host, "vm prepare " + vm + " --timeout 20s --target " + directory);
       assertThat(contentOf(directory)).isEqualTo(now(vm));
-      for (String file : List.of("saved", "disk")) {
+      for (String file : List.of("disk", "saved")) {
         byte[] bytes = new byte[64 << 10];
         random.nextBytes(bytes);
         Files.write(directory.resolve(file), bytes);

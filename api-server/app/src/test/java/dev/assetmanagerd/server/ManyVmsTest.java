@@ -98,7 +98,10 @@ class ManyVmsTest extends SnapshotFixture {
     pause(source, memory, 3, "direct-1", "direct");
     ok(outcome(source, "direct-1"));
 
-    assertThat(store.requests().size() - requests).isLessThanOrEqualTo(10);
+    // The leader's periodic comparison with the store may overlap the pause.
+    assertThat(store.requests().stream().skip(requests).map(ProxiedRequest::toString))
+        .filteredOn(request -> !request.matches(".*notes(/|%2F)(position|revoked|erased).*"))
+        .hasSizeLessThanOrEqualTo(10);
     assertThat(resume(target, "vm:direct")).isEqualTo(memory);
     assertThat(target.metric(DIRECT)).isGreaterThan(6 * MIB);
     assertThat(network.take()).isLessThan(2 * memory.length / 100);

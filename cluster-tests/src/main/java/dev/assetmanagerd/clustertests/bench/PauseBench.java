@@ -271,6 +271,7 @@ final class PauseBench {
     }
     cluster.nodes().forEach(cluster::start);
     cluster.awaitReady();
+    shell(LAUNCHER + " vm recover --force" + at);
     shell(LAUNCHER + " store move" + at);
   }
 
