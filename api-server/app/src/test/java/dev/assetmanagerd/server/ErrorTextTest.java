@@ -18,6 +18,7 @@ final class ErrorTextTest {
   private static final Set<String> TRANSLATORS =
       Set.of(
           "OlderNodeErrors", // released nodes
+          "CallFailedException", // the field of an error travels only in its text
           "ImageCommand", // the registry stores a failed pull as "code: message"
           "DiskFailure", // the JDK has no errno
           "Verifier", // the same

@@ -2,6 +2,7 @@ package dev.assetmanagerd.client;
 
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.util.stream.Stream;
 
 /** A call that failed on every node that was asked. */
 public final class CallFailedException extends RuntimeException {
@@ -80,5 +81,17 @@ public final class CallFailedException extends RuntimeException {
 
   public boolean outcomeUnknown() {
     return outcomeUnknown;
+  }
+
+  /** Whether the error is about one of these fields or options. Errors begin with that name. */
+  public boolean isAbout(String... fields) {
+    return Stream.of(fields)
+        .anyMatch(field -> String.valueOf(this.getMessage()).startsWith(field + ": "));
+  }
+
+  /** Whether nothing listens at the address. */
+  public boolean isConnectionRefused() {
+    return reason == ErrorReason.NOT_CONNECTED
+        && String.valueOf(this.getMessage()).contains("Connection refused");
   }
 }

@@ -150,8 +150,7 @@ public abstract class RemoteCommand extends PrintingCommand {
 
   /** Also says what to run next, or names the assets that the user may have meant. */
   final String errorLine(NodeClient client, CallFailedException failure) {
-    if (failure.reason() == ErrorReason.NOT_CONNECTED
-        && String.valueOf(failure.getMessage()).contains("Connection refused")
+    if (failure.isConnectionRefused()
         && client.lastEndpoint().host().matches("127\\.0\\.0\\.1|localhost")) {
       return errorLine(failure)
           + ". If your cluster is elsewhere, give its address with --endpoint. To start a trial cluster here, run: assetmanagerd dev --agents 2";

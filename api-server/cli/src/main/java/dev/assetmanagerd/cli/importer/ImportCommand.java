@@ -110,9 +110,7 @@ public final class ImportCommand extends RemoteCommand {
           .println(
               "error: "
                   + e.getMessage()
-                  + (String.valueOf(e.getMessage()).endsWith("not a SQLite database")
-                      ? advice
-                      : ""));
+                  + (e instanceof OldDatabaseException.NotSqlite ? advice : ""));
       return ExitCodes.USAGE;
     } catch (ImportReport.FailedException e) {
       return withoutReport(e);

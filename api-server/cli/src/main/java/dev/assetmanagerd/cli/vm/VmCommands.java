@@ -185,7 +185,7 @@ public final class VmCommands {
 
     @Override
     protected Optional<String> explain(NodeClient client, CallFailedException failure) {
-      return String.valueOf(failure.getMessage()).matches("(image|--kernel): .*")
+      return failure.isAbout("image", "--kernel")
           ? imageOptions.explainMissingKernel("--image", typed(), client, err())
           : Optional.empty();
     }

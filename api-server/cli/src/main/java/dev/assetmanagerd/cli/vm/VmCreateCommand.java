@@ -97,7 +97,7 @@ final class VmCreateCommand extends VmCommand {
               + ". Choose another name. To look at the existing VM, run: "
               + typed().another("vm", "get", name));
     }
-    if (!message.matches("(from|checkpoint|--kernel): .*")
+    if (!failure.isAbout("from", "checkpoint", "--kernel")
         || failure.code() == Status.Code.FAILED_PRECONDITION) {
       return Optional.empty();
     }

@@ -69,7 +69,7 @@ final class SourceFiles implements AutoCloseable {
     }
     try (InputStream input = Files.newInputStream(file)) {
       if (!Arrays.equals(input.readNBytes(MAGIC.length), MAGIC)) {
-        throw new OldDatabaseException(file + " is not a SQLite database");
+        throw new OldDatabaseException.NotSqlite(file);
       }
     }
   }
