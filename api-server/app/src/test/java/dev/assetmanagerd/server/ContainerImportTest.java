@@ -171,6 +171,21 @@ class ContainerImportTest extends ImportFixture {
   }
 
   @Test
+  void compressedLayerWithoutADigestMustMatchItsOwnChecksum() throws Exception {
+    shell(
+        """
+        mkdir packed && head -c 99999 /dev/urandom >noise && tar -czf packed/layer noise && cd packed
+        jq -n '{rootfs: {diff_ids: ["sha256:" + $id[:64]]}}' --arg id "$(zcat <layer | sha256sum)" >config
+        jq -n '[{Config: "config", Layers: ["layer"]}]' >manifest.json
+        """);
+    run(0, importing("packed"));
+
+    shell("echo damaged | dd of=packed/layer seek=100 conv=notrunc");
+
+    assertThat(rejected(8, importing("packed"))).contains("corrupt");
+  }
+
+  @Test
   void containerDiskOnABaseImageGetsAdviceThatLeadsToItsDisk() throws Exception {
     shell(
         IMAGE

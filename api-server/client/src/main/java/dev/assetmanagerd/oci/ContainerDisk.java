@@ -1,6 +1,7 @@
 package dev.assetmanagerd.oci;
 
 import com.google.common.base.Strings;
+import com.google.common.io.ByteStreams;
 import dev.assetmanagerd.archive.Archive;
 import dev.assetmanagerd.archive.Choices;
 import dev.assetmanagerd.archive.TarReader;
@@ -28,7 +29,12 @@ import java.util.regex.Pattern;
  * @param position among the entries of that layer
  */
 public record ContainerDisk(
-    SavedImage image, String name, String layer, int position, ImageContent content) {
+    SavedImage image,
+    Platform platform,
+    String name,
+    String layer,
+    int position,
+    ImageContent content) {
   public static final String DIRECTORY = "disk";
   private static final Pattern WHITEOUT =
       Pattern.compile("(.*/|)\\.wh\\.(?:\\.wh\\.\\.opq|([^/]*))");
@@ -101,12 +107,15 @@ public record ContainerDisk(
               byte[] head = entry.withHoles(reader.content()).readNBytes(ImageContent.HEAD_BYTES);
               added.put(
                   name,
-                  new ContainerDisk(image, name, layer.digest(), position, ImageContent.of(head)));
+                  new ContainerDisk(
+                      image, platform, name, layer.digest(), position, ImageContent.of(head)));
             } else if (alone) {
               return List.of();
             }
           }
         }
+        // In Docker's format, a compressed layer has no digest, only the checksum at its end.
+        ByteStreams.exhaust(tar);
       }
       files.putAll(added);
     }
@@ -117,10 +126,12 @@ public record ContainerDisk(
     return path.isEmpty() || (name + "/").startsWith(path + "/");
   }
 
-  /** Verifies the layer, and returns the disk's bytes. */
+  /** Returns the disk's bytes. Verifies all layers, since a damaged one may hide a newer disk. */
   public InputStream open() throws IOException {
-    InputStream tar =
-        Decompression.open(image.verifiedBlob(layer).openStream(), /* longWindow= */ true);
+    for (Descriptor each : image.manifest(platform).checkedLayers()) {
+      var unused = image.verifiedBlob(each.digest());
+    }
+    InputStream tar = Decompression.open(image.blob(layer).openStream(), /* longWindow= */ true);
     TarReader reader = new TarReader(tar, TarReader.Limits.COMMAND_LINE);
     Header entry = reader.next();
     for (int skipped = 0; skipped < position; skipped++) {

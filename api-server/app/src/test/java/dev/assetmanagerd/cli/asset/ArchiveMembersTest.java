@@ -158,6 +158,30 @@ class ArchiveMembersTest {
   }
 
   @Test
+  void anEmptiedLayerDoesNotUncoverAnOlderDisk() throws Exception {
+    make(
+        """
+        image in:1 other; umoci insert --rootless --image in:1 wanted /disk/d; cd in/blobs/sha256
+        : >$(jq -r '.layers[1].digest[7:]' $(jq -r '.manifests[0].digest[7:]' ../../index.json))
+        """);
+
+    assertThatThrownBy(() -> importWanted("", "", "")).hasMessageContaining("its digest");
+  }
+
+  @Test
+  void aCompressedLayerWithoutADigestMustMatchItsOwnChecksum() throws Exception {
+    make(
+        """
+        mkdir in disk; head -c 99999 /dev/urandom | cat wanted - >disk/d; tar -czf in/layer disk
+        jq -n '{rootfs: {diff_ids: ["sha256:" + "0" * 64]}}' >in/config
+        jq -n '[{Config: "config", Layers: ["layer"]}]' >in/manifest.json
+        echo damaged | dd of=in/layer seek=100 conv=notrunc
+        """);
+
+    assertThatThrownBy(() -> importWanted("", "/disk", "")).hasMessageContaining("corrupt");
+  }
+
+  @Test
   void versionsOfWindowsAreNotFurtherImages() throws Exception {
     make(
         """

@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli.asset;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.image.ImageContent.Format;
@@ -22,6 +23,7 @@ record QemuImage(Path file, Format format) {
   private static final Pattern DATA =
       Pattern.compile("\"length\": (\\d+),.*\"data\": true.*\"offset\": (\\d+)");
   private static final int CORRUPT = 2;
+  private static final int VHD_CREATOR = 28;
 
   /** Writes the disk sparsely. */
   void convertTo(Path raw) throws IOException {
@@ -36,20 +38,14 @@ record QemuImage(Path file, Format format) {
     // qemu-img takes what is beyond the end of a file for zeros.
     long size = Files.size(file);
     if (run("check").exitCode() == CORRUPT
+        || (format == Format.QCOW2 && Qcow2Tables.isTruncated(MoreFiles.asByteSource(file)))
         || DATA.matcher(run("map", "--output=json").checked())
             .results()
             .anyMatch(
                 part -> Long.parseLong(part.group(1)) + Long.parseLong(part.group(2)) > size)) {
       throw ImportedFile.damaged("the disk is truncated or damaged");
     }
-    var unused =
-        run(
-                "convert",
-                "-O",
-                "raw",
-                file.toAbsolutePath().toString(),
-                raw.toAbsolutePath().toString())
-            .checked();
+    var unused = run("convert", "-O", "raw", source(), raw.toAbsolutePath().toString()).checked();
   }
 
   /** Even "qemu-img info" opens some of the files that a header names. */
@@ -86,13 +82,26 @@ record QemuImage(Path file, Format format) {
     }
   }
 
+  /**
+   * Many versions of qemu-img round a VHD down to whole cylinders, which drops the end of the disk.
+   * That is right only for the files of Virtual PC and of QEMU itself.
+   */
+  private String source() throws IOException {
+    String options = "file.filename=" + file.toAbsolutePath().toString().replace(",", ",,");
+    if (format != Format.VHD) {
+      return options + ",driver=" + format.id();
+    }
+    String creator = MoreFiles.asByteSource(file).slice(VHD_CREATOR, 4).asCharSource(UTF_8).read();
+    return options
+        + ",driver=vpc"
+        + (creator.matches("vpc |qemu") ? "" : ",force_size_calc=current_size");
+  }
+
   private Result run(String verb, String... arguments) throws IOException {
-    List<String> words =
-        new ArrayList<>(
-            List.of("qemu-img", verb, "-f", format == Format.VHD ? "vpc" : format.id()));
+    List<String> words = new ArrayList<>(List.of("qemu-img", verb, "--image-opts"));
     words.addAll(List.of(arguments));
     if (!verb.equals("convert")) {
-      words.add(file.toAbsolutePath().toString());
+      words.add(source());
     }
     Process process =
         ImportedFile.start(new ProcessBuilder(words).redirectErrorStream(true), "qemu-utils");
