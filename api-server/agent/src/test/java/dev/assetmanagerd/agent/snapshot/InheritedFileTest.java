@@ -4,9 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.storage.file.FileModes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -73,5 +78,45 @@ class InheritedFileTest extends SaveFixture {
     Files.createLink(home.resolve("other"), vm.resolve("disk"));
     write("disk", "later");
     assertThat(stored(save(stopped()), "disk")).isEqualTo("later");
+  }
+
+  @Test
+  void settingsThatThePreparedSetListsAreSavedOnce() throws IOException {
+    DirectoryRecord.Builder record = Iterables.getOnlyElement(records.all()).toBuilder();
+    record
+        .getPreparedBuilder()
+        .getVariantBuilder()
+        .addFilesBuilder()
+        .setName(SettingsFile.NAME)
+        .setShared(true);
+    records.put(record.build());
+    write(SettingsFile.NAME, "settings");
+    pauseFull();
+    assertThat(names(publish(request()))).containsOnlyOnce(SettingsFile.NAME);
+  }
+
+  @Test
+  void preparedMemoryIsTheBaseOfOnlyTheFirstDiff() throws IOException {
+    pauseFull();
+    Publication full = save(paused());
+    resume(full);
+    endAndLoseMemory(full);
+    pauseInto("diff", 'y', 1);
+    Publication first = save(paused("diff", true));
+    assertThat(stored(first, "memory")).isEqualTo(pages("xyxxxxxx"));
+
+    endAndLoseMemory(first);
+    pauseInto("next", 'z', 2);
+    assertThatThrownBy(() -> save(paused("next", true)))
+        .hasMessageContaining("needs the bytes of its parent");
+  }
+
+  /** Makes a save durable, with its memory in neither the cache nor the store. */
+  private void endAndLoseMemory(Publication save) throws IOException {
+    String checksum = Manifests.checksum(ByteString.copyFromUtf8(stored(save, "memory")));
+    KnownSet.Builder set = save.getContent().toBuilder();
+    set.addMembersBuilder().setId("lost").setChecksum(checksum).setSizeBytes(PAGES * PAGE);
+    set.getVariantBuilder().getFilesBuilder(0).setAssetId("lost").setChecksum(checksum);
+    journal.end(save, entry -> entry.setDurable(Asset.getDefaultInstance()).setContent(set));
   }
 }

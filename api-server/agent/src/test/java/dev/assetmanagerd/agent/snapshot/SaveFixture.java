@@ -75,6 +75,7 @@ abstract class SaveFixture {
   Instant now = Instant.ofEpochSecond(1_000_000);
 
   final UnfinishedSaves unfinished = new UnfinishedSaves(() -> now);
+  final CheckSnapshotResponse.Builder clusterAnswer = CheckSnapshotResponse.newBuilder();
 
   /** Runs when the cluster is asked, which is just before the files are copied. */
   Runnable atAdmission = () -> {};
@@ -99,7 +100,7 @@ abstract class SaveFixture {
           public SavePipeline.Verdict checkEstimate(
               Publication entry, Map<String, Long> dataBytes) {
             atAdmission.run();
-            return new SavePipeline.Verdict(CheckSnapshotResponse.getDefaultInstance(), false);
+            return new SavePipeline.Verdict(clusterAnswer.build(), false);
           }
 
           @Override

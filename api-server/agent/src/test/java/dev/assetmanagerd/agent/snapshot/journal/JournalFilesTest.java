@@ -103,4 +103,16 @@ class JournalFilesTest extends JournalFixture {
     assertThat(flushed)
         .containsSubsequence(temp.resolve("agent/directories/vm"), temp.resolve("agent/snapshots"));
   }
+
+  @Test
+  void temporaryReadErrorDoesNotCountAsDamage() {
+    IOException temporary = new IOException("Too many open files");
+    assertThatThrownBy(
+            () ->
+                PendingFiles.holds(
+                    () -> {
+                      throw temporary;
+                    }))
+        .isSameAs(temporary);
+  }
 }

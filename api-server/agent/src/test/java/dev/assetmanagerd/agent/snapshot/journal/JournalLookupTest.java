@@ -12,6 +12,7 @@ import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
@@ -70,5 +71,19 @@ class JournalLookupTest extends JournalFixture {
     journal.trim(Instant.EPOCH);
     assertThat(journal.find("s1").orElseThrow().hasContent()).isTrue();
     assertThat(journal.find("s2").orElseThrow().hasContent()).isFalse();
+  }
+
+  @Test
+  void deletedFilesCannotBeRetained() throws IOException {
+    PendingFiles files = copy(1, Form.PLAIN);
+    files.release();
+    assertThat(files.retain()).isFalse();
+  }
+
+  @Test
+  void inheritedFileThatWasModifiedIsNotOfferedAsAParent() throws IOException {
+    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    Files.setLastModifiedTime(file(0).path(Form.LINK), FileTime.from(Instant.EPOCH));
+    assertThat(file(0).asParent(true)).isEmpty();
   }
 }
