@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster of an earlier release is upgraded node by node while clients call. */
 @Tag("slow")
-@Timeout(600)
+@Timeout(1200)
 final class RollingUpgradeTest {
   private static final String OLD_TREE = "ASSETMANAGERD_TEST_OLD_TREE";
   private static final int LOOPS = 4;

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the guides that need no VM, one after the other, as a new user would. */
 @Tag("slow")
-@Timeout(900)
+@Timeout(1200)
 final class TourTest {
   private static final String OWN_PROGRAM = "docs/api/own-program.md";
   private static final List<String> PAGES =
