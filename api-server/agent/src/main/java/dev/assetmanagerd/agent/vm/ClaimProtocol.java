@@ -86,7 +86,7 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
 
   private boolean mayReclaim(Claim claim, SyncVmResponse answer) {
     return !answer.getOwns()
-        && !answer.getHistory().getEnded()
+        && !hasEnded(claim, answer)
         && answer.getHistory().getSupportsRuns()
         && answer.hasVm()
         && answer.getVm().getUid().equals(claim.getGrant().getUid())

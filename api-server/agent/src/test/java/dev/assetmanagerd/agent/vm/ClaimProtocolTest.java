@@ -172,6 +172,18 @@ class ClaimProtocolTest extends OwnershipFixture {
   }
 
   @Test
+  void claimWhoseEndTheRegistryHasForgottenIsNotRestored() throws IOException {
+    prepare("/a");
+    cluster.forgetOwner();
+    cluster.history.setTruncated(true).setSequence(11);
+
+    ownership.confirm("vm");
+
+    assertThat(cluster.vm.hasOwner()).isFalse();
+    assertThat(claims.all()).isEmpty();
+  }
+
+  @Test
   void saveWithoutAStoredClaimWaitsUnlessTheClusterMayHaveForgottenIt() throws Exception {
     prepare("/a");
     Publication save = save("s1", false);
