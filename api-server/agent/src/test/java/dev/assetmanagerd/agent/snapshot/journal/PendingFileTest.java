@@ -10,20 +10,26 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.Diffs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A resume and a pack get the bytes that were accepted, or DATA_LOSS. */
 class PendingFileTest extends JournalFixture {
@@ -167,6 +173,8 @@ class PendingFileTest extends JournalFixture {
             .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
     try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
       assertThat(old.links()).containsOnlyKeys(Form.LINK_PACK, Form.LINK_BASE);
+      assertThat(old.links().get(Form.LINK_PACK).blob().path())
+          .hasSameBinaryContentAs(temp.resolve("store/pack"));
       link(old, entry, files);
     }
     var unused = journal.accept(entry.build(), files);
@@ -206,5 +214,113 @@ class PendingFileTest extends JournalFixture {
       assertThat(parent.links().get(Form.LINK).checksum())
           .contains(PendingFiles.checksumOf(SparseCrc.of(file(1).path(Form.PLAIN))));
     }
+  }
+
+  @Test
+  void inheritedFileThatChangesWhileItIsReadIsNotUsed() throws IOException {
+    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    file(0).read(Layers::crc);
+
+    assertThatThrownBy(() -> file(0).read(damaging(file(0).path(Form.LINK))))
+        .hasMessageContaining("changed while it was read");
+  }
+
+  @Test
+  void diffThatChangesWhileItIsMergedWithAFetchedParentIsLost() throws IOException {
+    acceptDiff(1, durable());
+    Harm.DELETE.to(file(1).path(Form.LINK));
+
+    assertThatThrownBy(() -> file(1).read(damaging(file(1).path(Form.DIFF))))
+        .hasMessageStartingWith("DATA_LOSS");
+  }
+
+  private static PendingFile.Pass damaging(Path file) {
+    return bytes -> {
+      Harm.FLIP.to(file);
+      return bytes.crc();
+    };
+  }
+
+  @Test
+  void failureOfTheReaderDoesNotMarkAnIntactFileAsLost() throws IOException {
+    acceptFull(1);
+
+    assertThatThrownBy(
+            () ->
+                file(1)
+                    .read(
+                        bytes -> {
+                          throw new IOException("disk full");
+                        }))
+        .hasMessage("disk full");
+  }
+
+  @Test
+  void diffOverADamagedLinkIsNoParent() throws IOException {
+    acceptDiff(1, durable());
+    try (ParentFile unchecked = file(1).asParent(false).orElseThrow()) {
+      assertThat(Diffs.bytes(unchecked.rangesWith(List.of(new Data(2L * PAGE, 3L * PAGE)))))
+          .isEqualTo(2L * PAGE);
+    }
+    Harm.FLIP.to(file(1).path(Form.LINK));
+
+    assertThat(file(1).asParent(true)).isEmpty();
+  }
+
+  @Test
+  void secondDiffIsReadFromItsLinkOrElseFromItsParent() throws IOException {
+    KnownSet parent = acceptDiff(1, durable()).getContent();
+    PendingFiles files = copy(2, Form.DIFF);
+    Publication.Builder entry =
+        draft(2)
+            .setParent(parent)
+            .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
+    try (ParentFile old = file(1).asParent(true).orElseThrow()) {
+      link(old, entry, files);
+    }
+    var unused = journal.accept(entry.build(), files);
+    assertResumes(1);
+    file(2).asParent(true).orElseThrow().close();
+
+    Harm.DELETE.to(file(2).path(Form.LINK));
+    assertResumes(2);
+  }
+
+  @Test
+  void truncatedDiffWithoutAChecksumIsLost() throws IOException {
+    restartWithOldEntry(acceptDiff(1, durable()));
+    Harm.CUT.to(file(1).path(Form.DIFF));
+
+    assertLost(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void earlyPackCountsOnlyWithTheAcceptedBytes(int packedMoment) throws IOException {
+    acceptFull(1);
+    SparseCrc crc = new SparseCrc();
+    Packs.Written written =
+        Packs.write(
+            Layers.of(Files.write(temp.resolve("vm"), memory(packedMoment))),
+            Optional.empty(),
+            Files.createFile(file(1).path(Form.EARLY_PACK)),
+            crc);
+    var task = CompletableFuture.completedFuture(new EarlyPack.Result(written, crc.finish()));
+
+    assertThat(new EarlyPack(file(1).files(), MEMORY, task).take().isPresent())
+        .isEqualTo(packedMoment == 1);
+    assertThat(new PendingPack(file(1)).isIntact()).isEqualTo(packedMoment == 1);
+  }
+
+  @Test
+  void pageThatMatchesOnlyADamagedBaseIsStored() throws IOException {
+    var unused = journal.accept(draft(1).setParent(durable()).build(), copy(1, Form.PLAIN));
+    try (LocalBlob base = journal.hold(durable(), MEMORY)) {
+      FileTime time = Files.getLastModifiedTime(base.path());
+      FileModes.setPermissions(base.path(), "rw-------");
+      Files.setLastModifiedTime(Files.write(base.path(), memory(1)), time);
+    }
+
+    assertPacks(1);
   }
 }
