@@ -69,6 +69,7 @@ final class AgentStatus {
     assets.leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
     assets.catalog.setLeased(leased);
     assets.cluster.bucket().setOffered(response.getSignsRequests());
+    assets.cluster.nodes().setAcceptsLayers(response.getAcceptsLayers());
     if (policyVersion != response.getPolicyVersion()) {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.manifest;
 
+import com.google.common.collect.Lists;
+import com.google.common.collect.Streams;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.util.JsonFormat;
@@ -9,6 +11,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.PackLayer;
 import dev.assetmanagerd.set.v1.Proof;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
@@ -24,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -35,6 +37,10 @@ public final class Manifests {
   public static final String FILE_NAME = Placement.MANIFEST;
 
   public static final int MAX_FILES = 64;
+
+  /** In all files of a set together. One command of at most 1 MiB has to register them all. */
+  public static final int MAX_LAYERS = 1024;
+
   private static final int MAX_PROOF_BYTES = 512 << 10;
   private static final int MAX_REQUIREMENTS = 8;
   private static final long MIN_EMPTY_BYTES = 16 << 20;
@@ -50,6 +56,12 @@ public final class Manifests {
       throw ApiErrors.invalid(
           "files",
           "there are %d; a set has 1 to %d in all its variants".formatted(count, MAX_FILES));
+    }
+    int layers = files(manifest).stream().mapToInt(file -> file.getPack().getLayersCount()).sum();
+    if (layers > MAX_LAYERS) {
+      throw ApiErrors.invalid(
+          "layers",
+          "there are %d; a set has at most %d in all its files".formatted(layers, MAX_LAYERS));
     }
     if (manifest.getProofsList().stream().mapToLong(Proof::getSerializedSize).sum()
         > MAX_PROOF_BYTES) {
@@ -141,8 +153,15 @@ public final class Manifests {
           "has %d bytes, with %d of data; a packed file has at most 1 TiB, and no more data than bytes"
               .formatted(file.getSizeBytes(), pack.getDataBytes()));
     }
-    if (!Sha256.isDigest(pack.getSparseDigest())
-        || !(pack.getBaseChecksum().isEmpty() || Sha256.isDigest(pack.getBaseChecksum()))) {
+    if (isLayered(file) ? !pack.getSparseDigest().isEmpty() : pack.getLayersCount() > 0) {
+      throw ApiErrors.invalid(
+          field,
+          file.getName(),
+          "has a layered pack, which needs a tree_digest and no sparse_digest");
+    }
+    if (!Sha256.isDigest(isLayered(file) ? pack.getTreeDigest() : pack.getSparseDigest())
+        || !checksums(file.toBuilder().clearChecksum().build()).stream()
+            .allMatch(Sha256::isDigest)) {
       throw ApiErrors.invalid(
           field,
           file.getName(),
@@ -178,27 +197,44 @@ public final class Manifests {
     return changed.build();
   }
 
-  /** The checksums of the members that a file is made of. */
+  /** Whether a file has the layered format, even if its own pack is its only layer. */
+  public static boolean isLayered(SetFile file) {
+    return !file.getPack().getTreeDigest().isEmpty();
+  }
+
+  /** The checksums of a file's members from the top down: its own, its layers, and its base. */
   public static List<String> checksums(SetFile file) {
-    return Stream.of(file.getChecksum(), file.getPack().getBaseChecksum())
-        .filter(text -> !text.isEmpty())
-        .toList();
+    return members(file).map(PackLayer::getChecksum).filter(text -> !text.isEmpty()).toList();
+  }
+
+  /** The ids that a file names, in the same order. */
+  public static List<String> ids(SetFile file) {
+    return members(file).map(PackLayer::getAssetId).filter(id -> !id.isEmpty()).toList();
+  }
+
+  private static Stream<PackLayer> members(SetFile file) {
+    Pack pack = file.getPack();
+    return Streams.concat(
+        Stream.of(member(file.getAssetId(), file.getChecksum())),
+        Lists.reverse(pack.getLayersList()).stream(),
+        Stream.of(member(pack.getBaseId(), pack.getBaseChecksum())));
+  }
+
+  private static PackLayer member(String id, String checksum) {
+    return PackLayer.newBuilder().setAssetId(id).setChecksum(checksum).build();
   }
 
   /** Whether the assets that a file names are available, and have its bytes. */
   public static boolean hasMembers(SetFile file, Function<String, Optional<Asset>> assets) {
-    BiPredicate<String, String> has =
-        (id, checksum) ->
-            id.isEmpty()
-                || assets
-                    .apply(id)
-                    .filter(
-                        asset ->
-                            asset.getChecksum().equals(checksum)
-                                && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
-                    .isPresent();
-    return has.test(file.getAssetId(), file.getChecksum())
-        && has.test(file.getPack().getBaseId(), file.getPack().getBaseChecksum());
+    return members(file)
+        .filter(member -> !member.getAssetId().isEmpty())
+        .allMatch(
+            member ->
+                assets
+                    .apply(member.getAssetId())
+                    .filter(asset -> asset.getChecksum().equals(member.getChecksum()))
+                    .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+                    .isPresent());
   }
 
   /** Whether the snapshots of a VM have this file without being told. */
@@ -216,19 +252,25 @@ public final class Manifests {
     SetFile.Builder named = file.toBuilder().setAssetId(ids.getOrDefault(file.getChecksum(), ""));
     if (file.hasPack()) {
       named.getPackBuilder().setBaseId(ids.getOrDefault(file.getPack().getBaseChecksum(), ""));
+      for (PackLayer.Builder layer : named.getPackBuilder().getLayersBuilderList()) {
+        layer.setAssetId(ids.getOrDefault(layer.getChecksum(), ""));
+      }
     }
     return named.build();
   }
 
-  /** Says what the next pack of a file builds on: the base of its pack, or else its own member. */
+  /**
+   * Says what the next pack of a file builds on, if that pack is not layered: the file's base, or
+   * else its own member. A layered pack cannot be a base, so the result may name none.
+   */
   public static Pack nextBase(SetFile file) {
-    return file.getPack().getBaseChecksum().isEmpty()
+    return file.getPack().getBaseChecksum().isEmpty() && !isLayered(file)
         ? Pack.newBuilder()
             .setBaseId(file.getAssetId())
             .setBaseChecksum(file.getChecksum())
             .setBasePacked(file.hasPack())
             .build()
-        : file.getPack();
+        : file.getPack().toBuilder().clearLayers().clearTreeDigest().build();
   }
 
   /**
@@ -252,6 +294,18 @@ public final class Manifests {
   /** Whether the bytes of a request's file must be uploaded. */
   public static boolean isNew(SetFile file) {
     return !file.getEmpty() && file.getAssetId().isEmpty();
+  }
+
+  /** The sizes of the blobs that are uploaded for a file: its new layers, then its own member. */
+  public static List<Long> newSizes(SetFile file) {
+    return !isNew(file)
+        ? List.of()
+        : Stream.concat(
+                file.getPack().getLayersList().stream()
+                    .filter(layer -> layer.getAssetId().isEmpty())
+                    .map(PackLayer::getSizeBytes),
+                Stream.of(storedBytes(file)))
+            .toList();
   }
 
   /**

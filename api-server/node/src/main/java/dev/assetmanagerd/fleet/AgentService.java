@@ -203,6 +203,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
             .setLeads(raft.isLeader())
             .setLacksSnapshots(directory.lacksSnapshots(agentId))
             .setSignsRequests(direct.isOffered())
+            .setAcceptsLayers(registry.<Boolean>readLocal(view -> view.has(Feature.LAYERS)))
             .addAllLeasedAssetIds(
                 registry.<List<String>>readLocal(view -> view.leasedBy(host, MAX_LEASED)))
             .setPolicyVersion(System.identityHashCode(signatures.policy()));
@@ -235,21 +236,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
         ResolveAssetsResponse.newBuilder().setReplayed(repeated.isPresent());
     for (AssetSource.Found found :
         assets.resolve(CallScope.current(), repeated.orElse(references))) {
-      if ((SetContent.isSet(found.asset()) || SetRows.isFile(found.asset()))
-          && !request.getKnowsSets()) {
-        throw ApiErrors.failedPrecondition(
-            "asset_ids: "
-                + ApiErrors.quoted(found.asset().getId())
-                + " is a set or its file; upgrade this host's agent");
-      }
-      if (SetContent.isSet(found.asset())
-          && !request.getKnowsPacks()
-          && Manifests.files(found.content().manifest()).stream().anyMatch(SetFile::hasPack)) {
-        throw ApiErrors.failedPrecondition(
-            "asset_ids: "
-                + ApiErrors.quoted(found.asset().getId())
-                + " is a packed set; upgrade this host's agent");
-      }
+      requireReadable(request, found);
       KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
       for (AssetSource.Found member : found.members()) {
         setMetadata(response.addMembersBuilder().mergeFrom(known(member)), member.metadata());
@@ -260,6 +247,25 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       setMetadata(known, assets.metadata(found.asset()).or(found::metadata));
     }
     return response.build();
+  }
+
+  /** An older agent would misread a newer kind of asset, or report it as damaged. */
+  private static void requireReadable(ResolveAssetsRequest agent, AssetSource.Found found) {
+    boolean isSet = SetContent.isSet(found.asset());
+    List<SetFile> files = isSet ? Manifests.files(found.content().manifest()) : List.of();
+    String kind;
+    if (!agent.getKnowsSets() && (isSet || SetRows.isFile(found.asset()))) {
+      kind = "a set or its file";
+    } else if (!agent.getKnowsPacks() && files.stream().anyMatch(SetFile::hasPack)) {
+      kind = "a packed set";
+    } else if (!agent.getKnowsLayers() && files.stream().anyMatch(Manifests::isLayered)) {
+      kind = "a set with layered packs";
+    } else {
+      return;
+    }
+    throw ApiErrors.failedPrecondition(
+        "asset_ids: %s is %s; upgrade this host's agent"
+            .formatted(ApiErrors.quoted(found.asset().getId()), kind));
   }
 
   private static void setMetadata(KnownAsset.Builder known, Optional<PlacementSource> metadata) {
@@ -314,7 +320,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
           "has %d entries; at most %d are allowed"
               .formatted(request.getAssetIdsCount(), DESCRIBED_MAX));
     }
-    DescribeAssetsResponse.Builder response = DescribeAssetsResponse.newBuilder();
+    DescribeAssetsResponse.Builder response =
+        DescribeAssetsResponse.newBuilder().setAcceptsLayers(view.has(Feature.LAYERS));
     for (String id : request.getAssetIdsList()) {
       if (view.has(Feature.UNDELETE)) {
         view.deleted()

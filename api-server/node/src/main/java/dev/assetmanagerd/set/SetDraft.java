@@ -73,6 +73,7 @@ final class SetDraft implements AutoCloseable {
   private final CallScope scope;
   private final CreateSetRequest request;
   private final SetPlan plan;
+  private final List<SetPlan.NewBlob> expected;
   private QuotaReservation quota = QuotaReservation.UNLIMITED;
 
   private final Map<Asset, BlobPublisher.Content> uploaded = new LinkedHashMap<>();
@@ -85,6 +86,7 @@ final class SetDraft implements AutoCloseable {
     this.scope = scope;
     this.request = plan.request();
     this.plan = plan;
+    this.expected = plan.newBlobs();
   }
 
   /** Validates a request. If a snapshot comes with a lease, this announces the lease in the log. */
@@ -148,9 +150,9 @@ final class SetDraft implements AutoCloseable {
     return this;
   }
 
-  /** The file whose bytes come next. */
-  Optional<SetFile> nextFile() {
-    return plan.newFiles().stream().skip(uploaded.size()).findFirst();
+  /** The blob whose bytes come next. */
+  Optional<SetPlan.NewBlob> nextBlob() {
+    return expected.stream().skip(uploaded.size()).findFirst();
   }
 
   /**
@@ -166,7 +168,7 @@ final class SetDraft implements AutoCloseable {
     Asset file =
         withBytes(bytes.sizeBytes(), bytes.digest().hex())
             .setId(node.ids().get())
-            .setName(nextFile().orElseThrow().getName())
+            .setName(nextBlob().orElseThrow().file().getName())
             .setType(
                 plan.snapshot()
                     ? AssetType.ASSET_TYPE_SNAPSHOT_FILE
@@ -179,9 +181,7 @@ final class SetDraft implements AutoCloseable {
 
   /** Takes all new files as packs that are in the bucket. */
   void addStored(StoredPacks stored) {
-    if (!hasOnlyPacks()
-        || !uploaded.isEmpty()
-        || stored.getChecksumsCount() != plan.newFiles().size()) {
+    if (!hasOnlyPacks() || !uploaded.isEmpty() || stored.getChecksumsCount() != expected.size()) {
       throw ApiErrors.invalid(
           "checksums", "need a snapshot whose new files are all packs, and one entry for each");
     }
@@ -189,10 +189,7 @@ final class SetDraft implements AutoCloseable {
       if (!Sha256.isDigest(checksum)) {
         throw ApiErrors.invalid("checksums", checksum, "needs 64 hexadecimal digits in lower case");
       }
-      add(
-          node.blobs()
-              .inBucket(new Sha256(checksum), Manifests.storedBytes(nextFile().orElseThrow())),
-          "");
+      add(node.blobs().inBucket(new Sha256(checksum), nextBlob().orElseThrow().sizeBytes()), "");
     }
     reservationIds = stored.getReservationIdsList();
   }
@@ -225,13 +222,13 @@ final class SetDraft implements AutoCloseable {
 
   /** Returns the manifest with the checksums of all new files. */
   private Manifest complete() {
-    Optional<SetFile> missing = nextFile();
+    Optional<SetFile> missing = nextBlob().map(SetPlan.NewBlob::file);
     if (missing.isPresent()) {
       throw ApiErrors.invalid(
           SetMembers.field(missing.get()), "has neither an asset_id nor all its bytes");
     }
     Iterator<Asset> files = uploaded.keySet().iterator();
-    return plan.stored(uploaded.keySet(), file -> SetMembers.filled(file, files.next()));
+    return plan.stored(uploaded.keySet(), file -> SetMembers.uploaded(file, files));
   }
 
   CreateSetResponse publish() throws IOException {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.set;
 
+import com.google.common.math.LongMath;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetReads;
@@ -10,9 +11,13 @@ import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.PackLayer;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 
 /** Looks up the existing assets that a manifest refers to, in one read of the registry. */
 final class SetMembers {
@@ -38,7 +43,9 @@ final class SetMembers {
   static Resolved resolve(RegistryView view, Manifest manifest, boolean snapshot, long maxBytes) {
     SetMembers members = new SetMembers(view, snapshot, maxBytes);
     Manifest resolved =
-        Manifests.map(manifest, file -> members.resolveBase(members.resolveFile(file)));
+        Manifests.map(
+            manifest,
+            file -> members.resolveLayers(members.resolveBase(members.resolveFile(file))));
     return new Resolved(resolved, List.copyOf(members.found));
   }
 
@@ -52,6 +59,36 @@ final class SetMembers {
     return file.toBuilder().setSecret(file.getSecret() || isSecret(base)).build();
   }
 
+  private SetFile resolveLayers(SetFile file) {
+    String field = field(file) + ".pack.layers";
+    return withLayers(
+        file,
+        layer ->
+            layer.getAssetId().isEmpty() && Manifests.isNew(file)
+                ? Optional.empty()
+                : Optional.of(member(field + ".asset_id", layer.getAssetId())));
+  }
+
+  /** Completes the layers for which the function has an asset. */
+  private static SetFile withLayers(SetFile file, Function<PackLayer, Optional<Asset>> assets) {
+    SetFile.Builder complete = file.toBuilder();
+    for (int i = 0; i < file.getPack().getLayersCount(); i++) {
+      PackLayer layer = file.getPack().getLayers(i);
+      Asset member = assets.apply(layer).orElse(null);
+      if (member != null) {
+        requireChecksum(field(file) + ".pack.layers[" + i + "]", layer.getChecksum(), member);
+        complete.setSecret(complete.getSecret() || isSecret(member));
+        complete
+            .getPackBuilder()
+            .getLayersBuilder(i)
+            .setAssetId(member.getId())
+            .setChecksum(member.getChecksum())
+            .setSizeBytes(member.getSizeBytes());
+      }
+    }
+    return complete.build();
+  }
+
   private static boolean isSecret(Asset member) {
     return member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
@@ -59,10 +96,13 @@ final class SetMembers {
   private SetFile resolveFile(SetFile file) {
     String field = field(file);
     if (file.getAssetId().isEmpty()) {
-      Fields.size(
-          field + ".size_bytes",
-          Manifests.storedBytes(file),
-          file.getEmpty() ? Long.MAX_VALUE : maxBytes);
+      // The pieces of a pack count together, so that splitting it does not lift the limit.
+      long total = 0;
+      for (long bytes : Manifests.newSizes(file)) {
+        Fields.size(field + ".size_bytes", bytes, maxBytes);
+        total = LongMath.saturatedAdd(total, bytes);
+      }
+      Fields.size(field + ".size_bytes", total, maxBytes);
       if (file.getSecret() && !snapshot) {
         throw ApiErrors.invalid(field, "is secret, so it must be uploaded as a snapshot");
       }
@@ -99,8 +139,17 @@ final class SetMembers {
     }
   }
 
+  /** Completes a new file with the next assets: one for each new layer, then its own. */
+  static SetFile uploaded(SetFile file, Iterator<Asset> assets) {
+    SetFile layered =
+        withLayers(
+            file,
+            layer -> layer.getAssetId().isEmpty() ? Optional.of(assets.next()) : Optional.empty());
+    return filled(layered, assets.next());
+  }
+
   /** Completes a file of a manifest with the id, checksum and size of its asset. */
-  static SetFile filled(SetFile file, Asset member) {
+  private static SetFile filled(SetFile file, Asset member) {
     requireChecksum(field(file), file.getChecksum(), member);
     return file.toBuilder()
         .setAssetId(member.getId())

@@ -116,14 +116,13 @@ record SetPlan(
   }
 
   private SetPlan resolve(RegistryView view) {
-    boolean packed =
-        request.hasVm()
-            || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack);
-    Feature needed = packed ? Feature.SNAPSHOTS : Feature.SETS;
-    if (!view.has(needed)) {
-      throw ApiErrors.failedPrecondition(
-          "%s need format level %d, and the cluster is at level %d; run `cluster upgrade`"
-              .formatted(packed ? "packs and VMs" : "sets", needed.level(), view.formatLevel()));
+    List<SetFile> files = Manifests.files(request.getManifest());
+    if (files.stream().anyMatch(Manifests::isLayered)) {
+      require(view, Feature.LAYERS, "layered packs");
+    } else if (request.hasVm() || files.stream().anyMatch(SetFile::hasPack)) {
+      require(view, Feature.SNAPSHOTS, "packs and VMs");
+    } else {
+      require(view, Feature.SETS, "sets");
     }
     RegisterSet.Builder registration = command.toBuilder();
     if (snapshot && view.has(Feature.SNAPSHOTS)) {
@@ -144,6 +143,14 @@ record SetPlan(
         registration.build());
   }
 
+  private static void require(RegistryView view, Feature needed, String what) {
+    if (!view.has(needed)) {
+      throw ApiErrors.failedPrecondition(
+          "%s need format level %d, and the cluster is at level %d; run `cluster upgrade`"
+              .formatted(what, needed.level(), view.formatLevel()));
+    }
+  }
+
   private void checkFiles() {
     Manifests.check(resolved);
     if (!snapshot
@@ -162,8 +169,18 @@ record SetPlan(
     return Manifests.files(resolved).stream().filter(Manifests::isNew).toList();
   }
 
+  /** A blob to upload: a new layer of a file, or the file's own member. */
+  record NewBlob(SetFile file, long sizeBytes) {}
+
+  /** In the order of the upload. */
+  List<NewBlob> newBlobs() {
+    return newFiles().stream()
+        .flatMap(file -> Manifests.newSizes(file).stream().map(size -> new NewBlob(file, size)))
+        .toList();
+  }
+
   long newBytes() {
-    return newFiles().stream().mapToLong(Manifests::storedBytes).sum();
+    return newBlobs().stream().mapToLong(NewBlob::sizeBytes).sum();
   }
 
   /**
@@ -206,20 +223,29 @@ record SetPlan(
                 .orElse(""));
   }
 
+  /** Gives a new file checksums, so that the manifest has its final size. */
+  private static SetFile withPlaceholders(SetFile file) {
+    String unknown = "0".repeat(64);
+    SetFile.Builder sized = file.toBuilder().setChecksum(unknown);
+    if (file.hasPack()) {
+      sized.getPackBuilder().getLayersBuilderList().forEach(layer -> layer.setChecksum(unknown));
+    }
+    return sized.build();
+  }
+
   /** Makes the checks that an upload makes at its end, as far as they need no bytes. */
   CheckSnapshotResponse check(CallScope scope) {
-    String unknown = "0".repeat(64);
-    Manifest manifest = stored(Set.of(), file -> file.toBuilder().setChecksum(unknown).build());
+    Manifest manifest = stored(Set.of(), SetPlan::withPlaceholders);
     Asset set = wanted.toBuilder().setSizeBytes(Manifests.write(manifest).size()).build();
     requireSigned(set, manifest, Set.of());
     Map<Asset, String> owners = new HashMap<>(Map.of(set, scope.callerName()));
-    newFiles()
+    newBlobs()
         .forEach(
-            file ->
+            blob ->
                 owners.put(
                     wanted.toBuilder()
                         .setId(node.ids().get())
-                        .setSizeBytes(Manifests.storedBytes(file))
+                        .setSizeBytes(blob.sizeBytes())
                         .build(),
                     scope.callerName()));
     return node.registry()

@@ -3,10 +3,8 @@ package dev.assetmanagerd.set;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
-import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
@@ -32,8 +30,8 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
 
   private int filesEnded;
 
-  /** The file whose bytes come now; null after the last file. */
-  private @Nullable SetFile file;
+  /** The blob whose bytes come now; null after the last one. */
+  private SetPlan.@Nullable NewBlob blob;
 
   SetUploadCall(SetDraft.Shared node, UploadChunks chunks, boolean snapshot) {
     this.node = node;
@@ -50,19 +48,20 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     }
     if (message.hasStored() && spools.isEmpty()) {
       draft().addStored(message.getStored());
-      file = null;
+      blob = null;
       return;
     }
-    if (file == null) {
+    if (blob == null) {
       throw outOfOrder();
     }
     if (spools.size() == filesEnded) {
-      spools.add(file.hasPack() ? node.uploads().openPackSpool() : node.uploads().openSpool());
+      spools.add(
+          blob.file().hasPack() ? node.uploads().openPackSpool() : node.uploads().openSpool());
     }
     switch (message.getDataCase()) {
-      case CHUNK -> append(file, chunks.plain(message.getChunk()));
-      case PACKED -> append(file, chunks.packed(message.getPacked(), true));
-      case END_DIGEST -> endFile(file, message.getEndDigest());
+      case CHUNK -> append(blob, chunks.plain(message.getChunk()));
+      case PACKED -> append(blob, chunks.packed(message.getPacked(), true));
+      case END_DIGEST -> endFile(blob, message.getEndDigest());
       case SET, STORED, DATA_NOT_SET -> throw outOfOrder();
     }
   }
@@ -80,26 +79,26 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   }
 
   private void beginFile() {
-    file = draft().nextFile().orElse(null);
+    blob = draft().nextBlob().orElse(null);
   }
 
-  private void append(SetFile announced, Unpacker chunk) throws IOException {
+  private void append(SetPlan.NewBlob announced, Unpacker chunk) throws IOException {
     long bytes = spools.getLast().sizeBytes() + chunk.length();
-    if (bytes > Manifests.storedBytes(announced)) {
+    if (bytes > announced.sizeBytes()) {
       throw wrongSize(announced, bytes);
     }
     chunk.copyTo(spools.getLast());
   }
 
-  private void endFile(SetFile announced, String digest) throws IOException {
+  private void endFile(SetPlan.NewBlob announced, String digest) throws IOException {
     SpooledFile bytes = spools.getLast().finish();
-    if (bytes.sizeBytes() != Manifests.storedBytes(announced)) {
+    if (bytes.sizeBytes() != announced.sizeBytes()) {
       throw wrongSize(announced, bytes.sizeBytes());
     }
     if (digest.isEmpty() || !List.of(bytes.digest().hex(), bytes.sparseDigest()).contains(digest)) {
       throw ErrorReason.CHECKSUM_MISMATCH.addTo(
           ApiErrors.invalid(
-              "end_digest", digest, "is no digest of " + SetMembers.field(announced)));
+              "end_digest", digest, "is no digest of " + SetMembers.field(announced.file())));
     }
     draft().add(bytes, chunks.baseChecksum());
     filesEnded++;
@@ -107,10 +106,10 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     beginFile();
   }
 
-  private static RuntimeException wrongSize(SetFile announced, long bytes) {
+  private static RuntimeException wrongSize(SetPlan.NewBlob announced, long bytes) {
     return ApiErrors.invalid(
-        SetMembers.field(announced) + ".size_bytes",
-        "is %d, but %d bytes have arrived".formatted(Manifests.storedBytes(announced), bytes));
+        SetMembers.field(announced.file()) + ".size_bytes",
+        "is %d, but %d bytes have arrived".formatted(announced.sizeBytes(), bytes));
   }
 
   @Override

@@ -20,6 +20,7 @@ import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** The parts of a set's registration that only a snapshot has. */
 final class SnapshotFields {
@@ -61,7 +62,7 @@ final class SnapshotFields {
 
   /**
    * An agent first asks with the largest sizes that its packs can have, and without their digests
-   * and bases. A quota must not credit what may become a base.
+   * and bases. A quota must not credit what may become a base or a layer.
    */
   static RegisterSet withLikelyBases(RegistryView view, RegisterSet command, List<SetFile> files) {
     List<String> estimated =
@@ -77,7 +78,12 @@ final class SnapshotFields {
         .flatMap(
             head -> Manifests.files(SetService.describe(view, "vm", head).getManifest()).stream())
         .filter(file -> estimated.contains(file.getName()))
-        .forEach(file -> save.addMembersBuilder().setAssetId(Manifests.nextBase(file).getBaseId()));
+        .flatMap(
+            file ->
+                view.has(Feature.LAYERS)
+                    ? Manifests.ids(file).stream()
+                    : Stream.of(Manifests.nextBase(file).getBaseId()))
+        .forEach(id -> save.addMembersBuilder().setAssetId(id));
     return save.build();
   }
 

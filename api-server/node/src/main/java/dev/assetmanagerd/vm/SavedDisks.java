@@ -11,6 +11,7 @@ import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.FileUses;
 import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.PackLayer;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -100,6 +101,9 @@ record SavedDisks(AssetFiles store, GetSetResponse save) {
     try {
       if (!file.getPack().getBaseChecksum().isEmpty()) {
         apply(file.getPack().getBaseChecksum(), file.getPack().getBasePacked(), start);
+      }
+      for (PackLayer layer : file.getPack().getLayersList()) {
+        apply(layer.getChecksum(), true, start);
       }
       apply(file.getChecksum(), file.hasPack(), start);
       return start;

@@ -73,7 +73,9 @@ public enum Feature {
   /** Recovery compares the registry with the store, and keeps both sides if they diverge. */
   RECONCILIATION(9),
   /** An erasure still applies after a recovery. */
-  LASTING_ERASURE(9);
+  LASTING_ERASURE(9),
+  /** A packed file can consist of several layers. */
+  LAYERS(9);
 
   private final int level;
 

@@ -184,7 +184,8 @@ public record ClusterAssets(
         .addAllAssetIds(references)
         .setObeysRefusals(true)
         .setKnowsSets(true)
-        .setKnowsPacks(true);
+        .setKnowsPacks(true)
+        .setKnowsLayers(true);
   }
 
   private static List<String> ids(List<KnownAsset> assets) {

@@ -59,6 +59,7 @@ public final class Nodes implements AutoCloseable {
   private static final Duration HEAD_START = Duration.ofMillis(400);
 
   private final String clusterId;
+
   private final String hostId;
   private final List<String> seeds;
   private final ChannelSecurity security;
@@ -68,6 +69,7 @@ public final class Nodes implements AutoCloseable {
   private final AtomicReference<CompletableFuture<String>> search =
       new AtomicReference<>(CompletableFuture.completedFuture(""));
   private volatile List<String> addresses = List.of();
+  private volatile boolean acceptsLayers;
 
   private volatile String leader = "";
 
@@ -126,6 +128,15 @@ public final class Nodes implements AutoCloseable {
 
   public String home() {
     return Objects.requireNonNull(home.get());
+  }
+
+  /** Whether the cluster allowed layered packs when a node last answered; false until then. */
+  public boolean acceptsLayers() {
+    return acceptsLayers;
+  }
+
+  public void setAcceptsLayers(boolean accepts) {
+    acceptsLayers = accepts;
   }
 
   /** No VM waits for a handshake with the leader, and an idle agent keeps no connection to it. */

@@ -176,6 +176,7 @@ public final class UploadAttempt implements AutoCloseable {
                       DescribeAssetsRequest.newBuilder().addAllAssetIds(some).build(),
                       new Metadata()));
       node = reply.node();
+      assets.cluster().nodes().setAcceptsLayers(reply.message().getAcceptsLayers());
       reply
           .message()
           .getAssetsList()
