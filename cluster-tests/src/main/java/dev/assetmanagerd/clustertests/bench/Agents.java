@@ -68,8 +68,13 @@ final class Agents implements AutoCloseable {
     return realHosts.get(0);
   }
 
+  /** The directory with an agent's state, its cache and its VMs. */
+  Path home(Host host) {
+    return directory.resolve(host.name());
+  }
+
   Path jails(Host host) {
-    return directory.resolve(host.name()).resolve("jails");
+    return home(host).resolve("jails");
   }
 
   /** Starts all agents, and waits until they have settled at the followers. */

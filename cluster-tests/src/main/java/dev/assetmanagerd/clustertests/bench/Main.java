@@ -18,13 +18,13 @@ public final class Main {
           "fleet",
           "agent",
           "sets",
-          "pauses",
           "vms",
-          "footprint");
+          "footprint",
+          "large");
 
   /** Parts of "cold", "fleet" and "vms". */
   private static final List<String> PARTS =
-      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "peer", "direct", "recover");
+      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "recover");
 
   private Main() {}
 
@@ -32,6 +32,10 @@ public final class Main {
   public static void main(String[] arguments) throws Exception {
     List<String> names = new ArrayList<>(Arrays.asList(arguments));
     boolean quick = names.remove("--quick");
+    List<String> largeOptions = names.stream().dropWhile(name -> !name.startsWith("--")).toList();
+    if (names.contains("large")) {
+      names = names.subList(0, names.size() - largeOptions.size());
+    }
     if (names.contains("all")) {
       names = ALL;
     }
@@ -53,10 +57,15 @@ public final class Main {
     report.line(
         "Java %s, %d cores for everything, load included; nodes run with %s.",
         Runtime.version(), Runtime.getRuntime().availableProcessors(), String.join(" ", jvm));
+    int exitCode = 0;
     for (String name : names) {
-      run(name, options, report, quick);
+      if (name.equals("large")) {
+        exitCode = LargeVmBench.run(report, directory.resolve(name), quick, largeOptions);
+      } else {
+        run(name, options, report, quick);
+      }
     }
-    System.exit(0); // client libraries leave non-daemon threads
+    System.exit(exitCode); // client libraries leave non-daemon threads
   }
 
   private static void run(String name, BenchOptions options, Report report, boolean quick)
@@ -70,15 +79,11 @@ public final class Main {
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
-      case "pauses" -> new PauseBench(report, options.directory().resolve("pauses"), quick).run();
       case "vms" -> {
-        for (String part : List.of("crowd", "costs", "steady", "peer", "direct", "recover")) {
+        for (String part : List.of("crowd", "costs", "steady", "recover")) {
           run(part, options, report, quick);
         }
       }
-      case "peer", "direct" ->
-          new PauseBench(report, options.directory().resolve(name), quick)
-              .compareOnly(name.equals("direct"));
       case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
       case "recover" ->
           new RecoveryBench(report, options.directory().resolve(name), quick ? 100 : 1000).run();

@@ -14,10 +14,8 @@ import dev.assetmanagerd.clustertests.bench.VmFleet.VmHost;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.RealServer;
-import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -64,7 +62,6 @@ final class PauseCostBench {
         }
       }
     }
-    besideLevel7();
   }
 
   private void requests(VmFleet fleet, FaultProxy store, VmHost host) throws Exception {
@@ -238,48 +235,5 @@ final class PauseCostBench {
     }
     report.line(
         "- A cache of 128 MiB takes 20 pauses of VMs with 8 MiB, and 20 at once in an outage. Its three images still start.");
-  }
-
-  private void besideLevel7() throws Exception {
-    report.heading("A pause and its resume on one host, beside commit 49fb3257");
-    URI store = RealServer.MINIO.shared().endpoint();
-    try (VmFleet now =
-            new VmFleet(ClusterOptions.of(1, directory.resolve("new")), store, LAUNCHER);
-        VmFleet then =
-            new VmFleet(
-                ClusterOptions.of(1, directory.resolve("old")),
-                store,
-                System.getProperty("bench.launcher.level7"))) {
-      List<VmHost> hosts = List.of(now.startHost(Map.of()), then.startHost(Map.of()));
-      for (VmHost host : hosts) {
-        host.template("template", 256 * MIB, 64 * MIB);
-        host.prepare("template", "vm");
-      }
-      for (boolean durable : List.of(true, false)) {
-        List<Double> ratios = new ArrayList<>();
-        for (int round = 0; round < 7; round++) {
-          ratios.add(cycle(hosts.get(0), round, durable) / cycle(hosts.get(1), round, durable));
-        }
-        report.line(
-            "- Resumed %s: %s times its time.",
-            durable ? "once it is durable" : "at once", new Spread(ratios).text("%.2f"));
-      }
-    }
-  }
-
-  private static double cycle(VmHost host, int round, boolean durable) throws Exception {
-    host.run("vm", IntStream.range(0, 4 * CHANGED_PAGES).map(page -> page * 50 + round));
-    new ProcessBuilder("sync").start().waitFor();
-    long begin = System.nanoTime();
-    String id = host.publish("vm");
-    if (durable) {
-      host.awaitDurable(id);
-    }
-    host.prepare(id, "next");
-    long nanos = System.nanoTime() - begin;
-    host.awaitDurable(id);
-    host.remove("next");
-    Uninterruptibles.sleepUninterruptibly(Duration.ofSeconds(1)); // for work in the background
-    return (double) nanos;
   }
 }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.ClusterOptions;
+import dev.assetmanagerd.clustertests.LoopXfs;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
@@ -80,17 +81,9 @@ final class PrepareBench {
     report.heading("PrepareAssets, one node");
     Path directory = Files.createDirectories(options.directory().resolve("prepare"));
     onFileSystem(directory.resolve("plain"), directory.resolve("cluster-plain"), "disk", false);
-    Path image = directory.resolve("xfs.img");
-    Path mount = Files.createDirectories(directory.resolve("xfs"));
     long imageMiB = 1024 + 12 * (options.uploadBytes() >> 20);
-    command("truncate", "-s", imageMiB + "M", image.toString());
-    command("mkfs.xfs", "-q", "-m", "reflink=1", image.toString());
-    command("mount", "-o", "loop", image.toString(), mount.toString());
-    try {
-      onFileSystem(mount, directory.resolve("cluster-xfs"), "XFS", true);
-    } finally {
-      command("umount", mount.toString());
-      Files.delete(image);
+    try (LoopXfs xfs = new LoopXfs(directory.resolve("xfs"), imageMiB)) {
+      onFileSystem(xfs.directory(), directory.resolve("cluster-xfs"), "XFS", true);
     }
     report.table(
         List.of(

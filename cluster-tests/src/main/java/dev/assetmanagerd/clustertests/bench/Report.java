@@ -32,11 +32,19 @@ final class Report {
   }
 
   void table(List<String> columns, List<List<String>> rows) {
+    tableHeader(columns);
+    rows.forEach(this::row);
     print("");
-    print("| " + String.join(" | ", columns) + " |");
+  }
+
+  void tableHeader(List<String> columns) {
+    print("");
+    row(columns);
     print("|" + " --- |".repeat(columns.size()));
-    rows.forEach(row -> print("| " + String.join(" | ", row) + " |"));
-    print("");
+  }
+
+  void row(List<String> cells) {
+    print("| " + String.join(" | ", cells) + " |");
   }
 
   private void print(String line) {

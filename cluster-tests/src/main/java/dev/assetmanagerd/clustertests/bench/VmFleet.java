@@ -64,8 +64,20 @@ final class VmFleet implements AutoCloseable {
     this.agents = new Agents(cluster, nodes.directory().resolve("agents"), 0, launcher);
   }
 
+  /** Returns the addresses for one more agent. */
+  Host nextHost() {
+    return agents.get(hosts.size());
+  }
+
+  Path home(Host host) {
+    return agents.home(host);
+  }
+
   VmHost startHost(Map<String, String> settings) throws IOException {
-    Host host = agents.get(hosts.size());
+    return startHost(nextHost(), settings);
+  }
+
+  VmHost startHost(Host host, Map<String, String> settings) throws IOException {
     Map<String, String> all = new HashMap<>(settings);
     all.put("SCRUB_RATE", "0");
     all.put("CACHE_PEERS", "false");
@@ -113,7 +125,7 @@ final class VmFleet implements AutoCloseable {
             send(
                 HttpRequest.newBuilder(URI.create("http://" + address + "/" + method))
                     .header("Content-Type", "application/json")
-                    .header("Connect-Timeout-Ms", "300000")
+                    .header("Connect-Timeout-Ms", "600000")
                     .POST(HttpRequest.BodyPublishers.ofString(json.replace('\'', '"')))))
         .getAsJsonObject();
   }
