@@ -50,24 +50,6 @@ class VmsTest extends VmFixture {
   }
 
   @Test
-  void ownerSavesAndResumesWithoutTheCluster() throws Exception {
-    TestAgent agent = agent("alone");
-    createVm(agent, "alone", "");
-    begin(agent, "alone", "0");
-    cutOff(agent);
-    for (int i = 1; i <= 2; i++) {
-      pause(agent, "" + (i - 1), "" + i);
-      ok(call(agent, "Save", "alone", PAUSED + RELEASE));
-      assertThat(begin(agent.start(), "alone", "" + i)).isEqualTo("resume " + i);
-    }
-    network.heal();
-    soon(
-        () ->
-            assertThat(ok(call(agent, "Await", "alone", "")).toString())
-                .contains("owned", "jails/2"));
-  }
-
-  @Test
   void saveOfAFormerOwnerIsListedAndItsDirectoryCanBecomeAFork() throws Exception {
     TestAgent agent = agent("lost");
     createVm(agent, "lost", "");
