@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static dev.assetmanagerd.clustertests.network.Shell.succeeds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.api.v1.Asset;
@@ -16,6 +17,7 @@ import dev.assetmanagerd.clustertests.client.Uploads;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -75,16 +77,17 @@ final class FullDiskTest {
   @Test
   void fullFileSystemsAreReportedAndLeftClean() throws Exception {
     var unused = upload("first", 3 * MIB);
-    List<String> before = filesBelow(blobs);
+    // The leader may be writing its log position through the staging directory.
+    List<String> before = await().ignoreException(UncheckedIOException.class).until(() -> filesBelow(blobs), files -> files.stream().noneMatch(file -> file.contains("staged-")));
 
     CallFailedException failure =
         catchThrowableOfType(CallFailedException.class, () -> upload("large", 20 * MIB));
     assertThat(failure.code()).as("%s", failure).isEqualTo("resource_exhausted");
     assertThat(failure).hasMessageContaining("blob store").hasMessageContaining("space");
-    assertThat(filesBelow(blobs)).as("after an upload that did not fit").isEqualTo(before);
+    await().ignoreException(UncheckedIOException.class).untilAsserted(() -> assertThat(filesBelow(blobs)).as("after an upload that did not fit").isEqualTo(before));
 
     var unusedToo = upload("second", 3 * MIB);
-    assertThat(filesBelow(blobs)).hasSizeGreaterThan(before.size());
+    await().ignoreException(UncheckedIOException.class).untilAsserted(() -> assertThat(filesBelow(blobs)).hasSizeGreaterThan(before.size()));
     placeUntilFull();
   }
 

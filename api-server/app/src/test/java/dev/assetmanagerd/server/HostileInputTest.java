@@ -500,7 +500,7 @@ class HostileInputTest {
   @MethodSource({"locations", "urls", "ids", "targets", "headers", "companions"})
   void hostileCallIsRefusedAndTouchesNothing(HostileCall call) throws Exception {
     List<String> jailsBefore = listing(directory.resolve("jails"));
-    List<String> storeBefore = listing(node.blobs());
+    List<Path> storeBefore = LiveStore.stableEntries(node.blobs());
     long start = System.nanoTime();
 
     HttpResponse<String> answer = node.call(call.method(), call.json(), call.headers());
@@ -517,7 +517,8 @@ class HostileInputTest {
         .doesNotContain(Canary.SECRET);
     assertThat(canary.look()).as("outside of all roots").isEqualTo(canary.before());
     assertThat(listing(directory.resolve("jails"))).as("VM directories").isEqualTo(jailsBefore);
-    assertThat(listing(node.blobs())).as("the store").isEqualTo(storeBefore);
+    assertThat(LiveStore.stableEntries(node.blobs())).as("the store").isEqualTo(storeBefore);
+    Awaitility.await().pollDelay(Duration.ZERO).untilAsserted(() -> assertThat(node.blobs().resolve(".staging")).isEmptyDirectory());
     assertThat(insideReached).as("requests to a server inside").hasValue(0);
   }
 

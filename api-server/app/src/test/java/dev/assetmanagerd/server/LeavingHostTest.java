@@ -8,7 +8,6 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -71,9 +70,8 @@ class LeavingHostTest extends VmFixture {
     soon(
         () -> assertThat(node.run("asset", "where", "vm:kept")).containsPattern("refill +present"));
     byte[] lonely = upload("lonely", 1234);
-    try (Stream<Path> files = Files.walk(node.blobs())) {
-      for (Path file :
-          files.filter(one -> one.toFile().isFile() && !Files.isSymbolicLink(one)).toList()) {
+    for (Path file : LiveStore.stableEntries(node.blobs())) {
+      if (Files.isRegularFile(file) && !Files.isSymbolicLink(file)) {
         Files.delete(file);
       }
     }
@@ -124,13 +122,9 @@ class LeavingHostTest extends VmFixture {
   }
 
   private List<Path> blobs() throws IOException {
-    try (Stream<Path> files = Files.walk(node.blobs())) {
-      return files
-          .filter(
-              one ->
-                  one.getFileName().toString().matches("[0-9a-f]{64}.*")
-                      && !Files.isSymbolicLink(one))
-          .toList();
-    }
+    return LiveStore.entries(node.blobs()).stream()
+        .filter(one -> one.getFileName().toString().matches("[0-9a-f]{64}.*"))
+        .filter(one -> !Files.isSymbolicLink(one))
+        .toList();
   }
 }

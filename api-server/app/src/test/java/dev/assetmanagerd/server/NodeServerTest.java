@@ -199,6 +199,7 @@ class NodeServerTest {
     CompletableFuture<Void> stopped = new CompletableFuture<>();
     try {
       awaitReady();
+      node.awaitMarkedStore();
       StreamObserver<UploadAssetRequest> upload = startUpload(channel, answer, "in flight");
       Awaitility.await().until(() -> spooledFiles() > 0);
 
@@ -372,11 +373,7 @@ class NodeServerTest {
 
   /** The files of unfinished uploads. */
   private long spooledFiles() throws Exception {
-    try (var files = Files.walk(node.blobs())) {
-      return files
-          .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/.notes/"))
-          .count();
-    }
+    return LiveStore.entries(node.blobs().resolve(".staging")).stream().filter(Files::isRegularFile).count();
   }
 
   private static JsonObject json(HttpResponse<String> answer) {

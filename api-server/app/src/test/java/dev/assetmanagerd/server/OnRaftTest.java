@@ -71,7 +71,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -122,7 +121,7 @@ class OnRaftTest {
       // As if the node stopped before it deleted the blob.
       node.module.leadershipListener().onLeadershipLost();
       assertThat(node.stub().deleteAsset(delete("k")).getDeleted()).isTrue();
-      assertThat(filesIn(directory.resolve("blobs"))).hasSize(1);
+      await().atMost(PATIENCE).untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(1));
     }
     try (Node node = new Node(directory, raftPort)) {
       await().atMost(PATIENCE).until(() -> filesIn(directory.resolve("blobs")).isEmpty());
@@ -148,7 +147,7 @@ class OnRaftTest {
         List<Asset> assets = uploads.stream().map(CompletableFuture::join).toList();
 
         assertThat(assets).extracting(Asset::getId).doesNotHaveDuplicates();
-        assertThat(filesIn(directory.resolve("blobs"))).hasSize(4);
+        await().atMost(PATIENCE).untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(4));
         assertThat(node.stub().listAssets(ListAssetsRequest.getDefaultInstance()).getAssetsList())
             .containsExactlyInAnyOrderElementsOf(assets);
       } finally {
@@ -206,11 +205,9 @@ class OnRaftTest {
   }
 
   private static List<Path> filesIn(Path root) throws IOException {
-    try (Stream<Path> files = Files.walk(root)) {
-      return files
-          .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/.notes/"))
-          .toList();
-    }
+    return LiveStore.entries(root).stream()
+        .filter(file -> Files.isRegularFile(file) && !file.toString().contains("/.notes/"))
+        .toList();
   }
 
   /** Passes leadership changes on to listeners that are added later. */

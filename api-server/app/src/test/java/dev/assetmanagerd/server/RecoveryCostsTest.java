@@ -130,11 +130,11 @@ class RecoveryCostsTest extends VmFixture {
                   .filter(line -> line.matches("vm-\\d+ +recovered.*")))
           .hasSize(count);
 
-      // It reads each record, and looks for each manifest. Markers are polled by time.
+      // It reads each record, and looks for each manifest. Markers and the position go by time.
       assertThat(
               store.requests().stream()
                   .skip(before)
-                  .filter(request -> !request.toString().contains("owner")))
+                  .filter(request -> !request.toString().matches(".*(owner|position).*")))
           .hasSizeBetween(count, 2 * count + 20);
     }
   }

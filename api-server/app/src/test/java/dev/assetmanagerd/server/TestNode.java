@@ -26,7 +26,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 
 /** The addresses and directories of a node in a test. Can also call the node. */
 public final class TestNode {
@@ -69,11 +68,11 @@ public final class TestNode {
     return NodeConfig.read(environment());
   }
 
-  /** A new leader writes the store's marker in the background. */
+  /** A new leader writes the store's marker, and then its log position, in the background. */
   void awaitMarkedStore() {
     await()
         .atMost(Duration.ofSeconds(60))
-        .untilAsserted(() -> assertThat(blobs().resolve(".notes/owner")).isNotEmptyDirectory());
+        .untilAsserted(() -> assertThat(blobs().resolve(".notes/position")).isNotEmptyDirectory());
   }
 
   Path blobs() {
@@ -146,11 +145,9 @@ public final class TestNode {
   }
 
   static List<Path> filesOfSize(Path directory, long size) throws IOException {
-    try (Stream<Path> all = Files.walk(directory)) {
-      List<Path> files = all.filter(file -> file.toFile().length() == size).toList();
-      assertThat(files).isNotEmpty();
-      return files;
-    }
+    List<Path> files = LiveStore.entries(directory).stream().filter(file -> file.toFile().length() == size).toList();
+    assertThat(files).isNotEmpty();
+    return files;
   }
 
   /** Runs a client command that must succeed, and returns its output. */

@@ -254,7 +254,7 @@ public final class ServiceFixture implements AutoCloseable {
                 builds,
                 signatures(config),
                 ""));
-    module.markStore();
+    module.markStore(LEADER_TERM);
     module.leadershipListener().onLeaderReady(LEADER_TERM);
     NettyServerBuilder builder =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

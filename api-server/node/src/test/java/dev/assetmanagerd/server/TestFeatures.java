@@ -47,9 +47,10 @@ public final class TestFeatures implements AutoCloseable {
   }
 
   /** The leader would do this in the background, while a test looks at the store's files. */
-  void markStore() {
+  void markStore(long term) {
     try {
       assets.notes().ownership().look();
+      assets.notes().reconciler().run(term); // also writes the log position
     } catch (IOException e) {
       // The test has asked for a store that fails.
     }

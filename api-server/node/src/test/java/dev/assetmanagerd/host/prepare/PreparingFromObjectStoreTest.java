@@ -75,7 +75,8 @@ class PreparingFromObjectStoreTest {
     prepare();
 
     assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(SIZE, 1));
-    assertThat(proxy.requests()).hasSize(requests);
+    // The leader polls the recovery records in the background.
+    assertThat(proxy.requests().stream().skip(requests)).allMatch(request -> request.toString().contains(".notes"));
   }
 
   @Test
