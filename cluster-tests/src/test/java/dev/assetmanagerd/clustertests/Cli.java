@@ -23,7 +23,9 @@ final class Cli {
 
   static Ran run(String endpoints, String... arguments) {
     CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
-    CliCommands.addTo(program);
+    if (!CliCommands.addNamedTo(program, arguments)) {
+      CliCommands.addTo(program);
+    }
     StringWriter printed = new StringWriter();
     CliCommands.configure(program)
         .setOut(new PrintWriter(printed))

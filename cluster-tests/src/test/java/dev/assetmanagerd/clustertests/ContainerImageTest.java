@@ -319,7 +319,11 @@ final class ContainerImageTest {
     awaitDev();
     assertThat(run("assetmanagerd asset list -o json | jq -r '.assets[].name' | grep large"))
         .isEqualTo("large:latest\n");
-    await().untilAsserted(() -> assertThat(run("find home/.dev -path '*/cache/builds/*' -o -path '*/.staging/*'")).isEmpty());
+    await()
+        .untilAsserted(
+            () ->
+                assertThat(run("find home/.dev -path '*/cache/builds/*' -o -path '*/.staging/*'"))
+                    .isEmpty());
     assertThat(run("find home/.dev/blobs/?? -type f").lines())
         .hasSameSizeAs(
             run("assetmanagerd asset list -o json | jq -r '.assets[].checksum' | sort -u")

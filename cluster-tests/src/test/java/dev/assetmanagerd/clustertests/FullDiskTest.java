@@ -78,16 +78,29 @@ final class FullDiskTest {
   void fullFileSystemsAreReportedAndLeftClean() throws Exception {
     var unused = upload("first", 3 * MIB);
     // The leader may be writing its log position through the staging directory.
-    List<String> before = await().ignoreException(UncheckedIOException.class).until(() -> filesBelow(blobs), files -> files.stream().noneMatch(file -> file.contains("staged-")));
+    List<String> before =
+        await()
+            .ignoreException(UncheckedIOException.class)
+            .until(
+                () -> filesBelow(blobs),
+                files -> files.stream().noneMatch(file -> file.contains("staged-")));
 
     CallFailedException failure =
         catchThrowableOfType(CallFailedException.class, () -> upload("large", 20 * MIB));
     assertThat(failure.code()).as("%s", failure).isEqualTo("resource_exhausted");
     assertThat(failure).hasMessageContaining("blob store").hasMessageContaining("space");
-    await().ignoreException(UncheckedIOException.class).untilAsserted(() -> assertThat(filesBelow(blobs)).as("after an upload that did not fit").isEqualTo(before));
+    await()
+        .ignoreException(UncheckedIOException.class)
+        .untilAsserted(
+            () ->
+                assertThat(filesBelow(blobs))
+                    .as("after an upload that did not fit")
+                    .isEqualTo(before));
 
     var unusedToo = upload("second", 3 * MIB);
-    await().ignoreException(UncheckedIOException.class).untilAsserted(() -> assertThat(filesBelow(blobs)).hasSizeGreaterThan(before.size()));
+    await()
+        .ignoreException(UncheckedIOException.class)
+        .untilAsserted(() -> assertThat(filesBelow(blobs)).hasSizeGreaterThan(before.size()));
     placeUntilFull();
   }
 

@@ -19,14 +19,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** The same entries give the same registry, however they are grouped, copied and replayed. */
+@Tag("histories")
 @Timeout(120)
 class ReplicasAgreeTest {
   private static final int ENTRIES = 600;
@@ -54,6 +57,11 @@ class ReplicasAgreeTest {
 
   @TempDir private Path directory;
 
+  /** Two by default, and five when the fuzz stage asks for 1,000 histories. */
+  static LongStream seeds() {
+    return LongStream.rangeClosed(1, Math.max(2, Integer.getInteger("histories.count", 0) / 200));
+  }
+
   @Test
   void raisingTheLevelKeepsTheAuditRecordsOfItsTransaction() {
     Command audited =
@@ -74,7 +82,7 @@ class ReplicasAgreeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @MethodSource("seeds")
   void batchesOfEntriesGiveTheSameRegistry(long seed) {
     List<LogEntry> entries = new RandomEntries(seed).next(ENTRIES);
     List<Outcome> singly = new ArrayList<>();
@@ -98,7 +106,7 @@ class ReplicasAgreeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {11, 12, 13})
+  @MethodSource("seeds")
   void replayFromAnyCopyGivesTheSameRegistry(long seed) {
     List<LogEntry> entries = new RandomEntries(seed).next(ENTRIES);
     List<Path> copies = new ArrayList<>();

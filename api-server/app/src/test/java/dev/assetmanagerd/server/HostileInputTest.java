@@ -518,7 +518,9 @@ class HostileInputTest {
     assertThat(canary.look()).as("outside of all roots").isEqualTo(canary.before());
     assertThat(listing(directory.resolve("jails"))).as("VM directories").isEqualTo(jailsBefore);
     assertThat(LiveStore.stableEntries(node.blobs())).as("the store").isEqualTo(storeBefore);
-    Awaitility.await().pollDelay(Duration.ZERO).untilAsserted(() -> assertThat(node.blobs().resolve(".staging")).isEmptyDirectory());
+    Awaitility.await()
+        .pollDelay(Duration.ZERO)
+        .untilAsserted(() -> assertThat(node.blobs().resolve(".staging")).isEmptyDirectory());
     assertThat(insideReached).as("requests to a server inside").hasValue(0);
   }
 

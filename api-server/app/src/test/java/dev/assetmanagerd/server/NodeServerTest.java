@@ -373,7 +373,9 @@ class NodeServerTest {
 
   /** The files of unfinished uploads. */
   private long spooledFiles() throws Exception {
-    return LiveStore.entries(node.blobs().resolve(".staging")).stream().filter(Files::isRegularFile).count();
+    return LiveStore.entries(node.blobs().resolve(".staging")).stream()
+        .filter(Files::isRegularFile)
+        .count();
   }
 
   private static JsonObject json(HttpResponse<String> answer) {

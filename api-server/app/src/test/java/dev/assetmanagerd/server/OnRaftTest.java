@@ -121,7 +121,9 @@ class OnRaftTest {
       // As if the node stopped before it deleted the blob.
       node.module.leadershipListener().onLeadershipLost();
       assertThat(node.stub().deleteAsset(delete("k")).getDeleted()).isTrue();
-      await().atMost(PATIENCE).untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(1));
+      await()
+          .atMost(PATIENCE)
+          .untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(1));
     }
     try (Node node = new Node(directory, raftPort)) {
       await().atMost(PATIENCE).until(() -> filesIn(directory.resolve("blobs")).isEmpty());
@@ -147,7 +149,9 @@ class OnRaftTest {
         List<Asset> assets = uploads.stream().map(CompletableFuture::join).toList();
 
         assertThat(assets).extracting(Asset::getId).doesNotHaveDuplicates();
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(4));
+        await()
+            .atMost(PATIENCE)
+            .untilAsserted(() -> assertThat(filesIn(directory.resolve("blobs"))).hasSize(4));
         assertThat(node.stub().listAssets(ListAssetsRequest.getDefaultInstance()).getAssetsList())
             .containsExactlyInAnyOrderElementsOf(assets);
       } finally {

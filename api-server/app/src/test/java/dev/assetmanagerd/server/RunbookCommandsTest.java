@@ -30,7 +30,8 @@ class RunbookCommandsTest {
 
     assertThat(commands).hasSizeGreaterThan(20);
     for (String command : commands) {
-      assertThatCode(() -> Main.commandLine().parseArgs(command.split(" +")))
+      String[] words = command.split(" +");
+      assertThatCode(() -> Main.commandLineFor(words).parseArgs(words))
           .as(command)
           .doesNotThrowAnyException();
     }

@@ -145,7 +145,10 @@ public final class TestNode {
   }
 
   static List<Path> filesOfSize(Path directory, long size) throws IOException {
-    List<Path> files = LiveStore.entries(directory).stream().filter(file -> file.toFile().length() == size).toList();
+    List<Path> files =
+        LiveStore.entries(directory).stream()
+            .filter(file -> file.toFile().length() == size)
+            .toList();
     assertThat(files).isNotEmpty();
     return files;
   }

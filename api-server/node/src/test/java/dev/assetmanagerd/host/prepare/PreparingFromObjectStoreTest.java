@@ -76,7 +76,8 @@ class PreparingFromObjectStoreTest {
 
     assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(SIZE, 1));
     // The leader polls the recovery records in the background.
-    assertThat(proxy.requests().stream().skip(requests)).allMatch(request -> request.toString().contains(".notes"));
+    assertThat(proxy.requests().stream().skip(requests))
+        .allMatch(request -> request.toString().contains(".notes"));
   }
 
   @Test

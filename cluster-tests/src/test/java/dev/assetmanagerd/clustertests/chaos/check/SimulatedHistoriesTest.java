@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -165,6 +166,7 @@ final class SimulatedHistoriesTest {
 
   /** The limit is only a safety net. An idle machine needs a second or two. */
   @Test
+  @Tag("slow")
   @Timeout(120)
   void aHundredThousandCallsOfSixteenClientsAreCheckedInSeconds() {
     History history =
@@ -176,6 +178,7 @@ final class SimulatedHistoriesTest {
   }
 
   @Test
+  @Tag("slow")
   @Timeout(120)
   void aHundredThousandCallsOnAFewAssetsAreCheckedInSeconds() {
     History history =
