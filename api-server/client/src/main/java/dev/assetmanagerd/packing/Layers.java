@@ -1,25 +1,23 @@
 package dev.assetmanagerd.packing;
 
+import com.google.common.collect.Comparators;
 import com.google.common.collect.ImmutableList;
+import com.google.common.collect.Lists;
 import com.google.common.io.Closer;
+import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
-import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.Ranges;
-import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.io.IOException;
-import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Semaphore;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,15 +25,11 @@ import org.jspecify.annotations.Nullable;
  * some pages of those below it. Reading it so spares writing it. Immutable; blocks.
  */
 public final class Layers {
-  /** A burst of resumes ends sooner for most if the large files are written a few at a time. */
-  private static final Semaphore LARGE_WRITES = new Semaphore(4, true);
-
-  private static final long LARGE_BYTES = 16 << 20;
 
   /**
    * @param ranges null for a pack
    */
-  private record Layer(Path path, @Nullable DiffCopy ranges) {}
+  private record Layer(Path path, @Nullable DiffCopy ranges, long sizeBytes) {}
 
   /**
    * The pages in which a file differs from another.
@@ -47,17 +41,36 @@ public final class Layers {
   private final ImmutableList<Layer> layers;
   private final long sizeBytes;
   private final long dataBytes;
+  private final boolean partial;
 
-  private Layers(List<Layer> below, @Nullable Layer top, long sizeBytes, long dataBytes) {
-    this.layers =
-        Stream.concat(below.stream(), Stream.ofNullable(top))
-            .collect(ImmutableList.toImmutableList());
+  private Layers(ImmutableList<Layer> layers, long sizeBytes, long dataBytes, boolean partial) {
+    this.layers = layers;
     this.sizeBytes = sizeBytes;
     this.dataBytes = Math.min(sizeBytes, dataBytes);
+    this.partial = partial;
   }
 
   static Layers zeros() {
-    return new Layers(List.of(), null, 0, 0);
+    return new Layers(ImmutableList.of(), 0, 0, false);
+  }
+
+  /**
+   * Stands for an earlier version that is not read. The layers over it must consist of whole pages.
+   */
+  public static Layers unchanged() {
+    return new Layers(ImmutableList.of(), 0, 0, true);
+  }
+
+  boolean isPartial() {
+    return partial;
+  }
+
+  private Layers under(Layer top, long newDataBytes) {
+    return new Layers(
+        ImmutableList.<Layer>builder().addAll(layers).add(top).build(),
+        top.sizeBytes(),
+        newDataBytes,
+        partial);
   }
 
   public static Layers of(Path plain) throws IOException {
@@ -69,31 +82,58 @@ public final class Layers {
     return zeros().with(file);
   }
 
-  /** The file that a pack stands for. Nothing verifies it. */
-  public static Layers ofPack(Path pack, Optional<Path> base) throws IOException {
-    SetFile header = Packs.describe(pack);
-    Layers below = base.isEmpty() ? zeros() : ofBase(base.get(), header.getPack().getBasePacked());
-    return new Layers(
-        below.layers,
-        new Layer(pack, null),
-        header.getSizeBytes(),
-        header.getPack().getDataBytes());
+  /**
+   * The file that a pack and the members below it stand for, from the top down. Nothing verifies
+   * it.
+   */
+  public static Layers ofPack(List<Path> members) throws IOException {
+    Optional<LayeredPack> layered = LayeredPack.read(members.get(0));
+    Pack top = Packs.describe(members.get(0)).getPack();
+    int depth = layered.map(LayeredPack::depth).orElse(top.getBaseChecksum().isEmpty() ? 0 : 1);
+    if (depth != members.size() - 1) {
+      throw new BadPackException(
+          "it builds on %d members, not on %d".formatted(depth, members.size() - 1));
+    }
+    boolean packed = layered.map(pack -> !pack.stack().plainBase()).orElse(top.getBasePacked());
+    Layers file =
+        depth == 0
+            ? zeros().withPacks(members)
+            : ofBase(members.get(depth), packed).withPacks(members.subList(0, depth));
+    if (layered.isPresent() && file.hasShrunk()) {
+      throw new BadPackException("a layer is smaller than the one below it");
+    }
+    return file;
+  }
+
+  /** Lays packs over this file. They are listed from the top down. */
+  public Layers withPacks(List<Path> packs) throws IOException {
+    Layers file = this;
+    for (Path pack : Lists.reverse(packs)) {
+      SetFile header = Packs.describe(pack);
+      file =
+          file.under(new Layer(pack, null, header.getSizeBytes()), header.getPack().getDataBytes());
+    }
+    return file;
+  }
+
+  /**
+   * If so, it cannot carry further layers: growing again would bring back the pages beyond its end.
+   */
+  public boolean hasShrunk() {
+    return !Comparators.isInOrder(layers, Comparator.comparingLong(Layer::sizeBytes));
   }
 
   static Layers ofBase(Path base, boolean packed) throws IOException {
     if (packed && !Packs.describe(base).getPack().getBaseChecksum().isEmpty()) {
       throw new BadPackException("its base has a base");
     }
-    return packed ? ofPack(base, Optional.empty()) : of(base);
+    return packed ? ofPack(List.of(base)) : of(base);
   }
 
   /** Lays a diff over this file. */
   public Layers with(DiffCopy diff) {
-    return new Layers(
-        layers,
-        new Layer(diff.path(), diff),
-        diff.sizeBytes(),
-        dataBytes + Diffs.bytes(diff.ranges()));
+    return under(
+        new Layer(diff.path(), diff, diff.sizeBytes()), dataBytes + Diffs.bytes(diff.ranges()));
   }
 
   public long sizeBytes() {
@@ -141,7 +181,7 @@ public final class Layers {
   /** Returns the {@link SparseCrc}. */
   public int crc() throws IOException {
     Checksums sums = new Checksums(sizeBytes, false);
-    read(sums, part -> {});
+    read(sums, null);
     return sums.crc();
   }
 
@@ -154,13 +194,7 @@ public final class Layers {
         this,
         (number, space) -> {
           Checksums.Part part = sums.measure(number, space.after);
-          BitSet pages = new BitSet();
-          for (int at = 0; at < part.bytes().limit(); at += Segments.PAGE_BYTES) {
-            int end = Math.min(part.bytes().limit(), at + Segments.PAGE_BYTES);
-            pages.set(
-                at / Segments.PAGE_BYTES,
-                !Arrays.equals(space.before, at, end, space.after, at, end));
-          }
+          BitSet pages = PackRecords.differences(space.before, space.after, part.bytes().limit());
           return () -> {
             sums.add(part);
             addPages(ranges, number, pages, sizeBytes);
@@ -187,37 +221,27 @@ public final class Layers {
   }
 
   void writeTo(Path target, Checksums sums, long maxDataBytes) throws IOException {
-    int permits = dataBytes > LARGE_BYTES ? 1 : 0;
-    if (permits > 0) {
-      LARGE_WRITES.acquireUninterruptibly();
-    }
-    try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
-        EarlyFlush flush = new EarlyFlush(target)) {
-      if (out.length() > 0) {
-        out.setLength(0);
-      }
-      out.setLength(sizeBytes);
-      read(
-          sums,
-          part -> {
-            if (sums.dataBytes() > maxDataBytes) {
-              throw new BadPackException("it has more than its " + maxDataBytes + " bytes of data");
-            }
-            if (part.dataBytes() > 0) {
-              SparseFiles.write(out.getChannel(), part.bytes(), part.start());
-              flush.wrote(part.start(), part.bytes().limit());
-            }
-          });
-    } finally {
-      LARGE_WRITES.release(permits);
+    try (PageWriter out = new PageWriter(target, this, maxDataBytes)) {
+      read(sums, out);
     }
   }
 
-  private interface Output {
-    void write(Checksums.Part part) throws IOException;
+  /** Writes a diff of whole pages into a file that nobody else uses. Does not flush it. */
+  public static void patch(Path target, DiffCopy diff) throws IOException {
+    Layers changes = unchanged().with(diff);
+    try (PageWriter out = new PageWriter(target, changes, Long.MAX_VALUE)) {
+      SegmentLoop.run(
+          Optional.empty(),
+          changes,
+          (number, space) ->
+              () -> {
+                out.write(number, space.after, space.covered);
+                return true;
+              });
+    }
   }
 
-  private void read(Checksums sums, Output output) throws IOException {
+  private void read(Checksums sums, @Nullable PageWriter out) throws IOException {
     SegmentLoop.run(
         Optional.empty(),
         this,
@@ -225,7 +249,9 @@ public final class Layers {
           Checksums.Part part = sums.measure(number, space.after);
           return () -> {
             sums.add(part);
-            output.write(part);
+            if (out != null) {
+              out.write(number, space.after, space.covered);
+            }
             return true;
           };
         });

@@ -3,8 +3,10 @@ package dev.assetmanagerd.packing;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.Optional;
 
 /** Gives the records of a pack. It does not verify their result. */
 final class PackReader implements Segments {
@@ -14,7 +16,10 @@ final class PackReader implements Segments {
   /** The start of the next record. */
   private final ByteBuffer head = ByteBuffer.allocate(PackRecords.HEAD_BYTES);
 
-  private long offset = Packs.HEADER_BYTES;
+  /** Where the end mark must be. */
+  private final long endOffset;
+
+  private long offset;
 
   /** The segment of the next record. It is behind while that number is unread. */
   private long upcoming = -1;
@@ -22,7 +27,12 @@ final class PackReader implements Segments {
   private boolean atRecord;
 
   PackReader(Path pack) throws IOException {
-    this.sizeBytes = Packs.describe(pack).getSizeBytes();
+    Optional<LayeredPack> layered = LayeredPack.read(pack);
+    this.sizeBytes =
+        layered.isPresent() ? layered.get().sizeBytes() : Packs.describe(pack).getSizeBytes();
+    this.offset = layered.isPresent() ? LayeredPack.HEADER_BYTES : Packs.HEADER_BYTES;
+    this.endOffset =
+        Files.size(pack) - layered.map(one -> one.trailer().remaining()).orElse(Long.BYTES);
     this.in = FileChannel.open(pack);
   }
 
@@ -35,7 +45,7 @@ final class PackReader implements Segments {
         throw endsEarly();
       }
       if (number == END
-          ? head.position() > Long.BYTES
+          ? offset != endOffset
           : (number <= upcoming || number >= Segments.count(sizeBytes))) {
         throw new BadPackException("a record is out of order, or beyond the end");
       }
@@ -56,11 +66,14 @@ final class PackReader implements Segments {
     int length = PackRecords.length(head);
     offset += length;
     atRecord = false;
-    return (segment, records) -> {
+    return (segment, space) -> {
+      PackRecords records = space.records;
       if (!Segments.fill(in, records.record().clear().limit(length), start)) {
         throw endsEarly();
       }
       records.applyTo(segment);
+      space.covered.or(PackRecords.pages(records.record(), true));
+      space.covered.or(PackRecords.pages(records.record(), false));
     };
   }
 

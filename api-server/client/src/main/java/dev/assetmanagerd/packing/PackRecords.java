@@ -2,7 +2,6 @@ package dev.assetmanagerd.packing;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdException;
-import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,6 +15,7 @@ final class PackRecords {
   private static final int PAGE = Segments.PAGE_BYTES;
   private static final int BITMAP_BYTES = Segments.PAGES / Byte.SIZE;
   private static final int ZSTD_LEVEL = 1;
+  private static final byte[] ZEROS = new byte[PAGE];
 
   /** The number of the segment, both bitmaps, and the length of the data. */
   static final int HEAD_BYTES = Long.BYTES + 2 * BITMAP_BYTES + Integer.BYTES;
@@ -26,7 +26,7 @@ final class PackRecords {
   private final ByteBuffer record = ByteBuffer.allocate(Segments.BYTES + Segments.BYTES / 64);
 
   static boolean isZero(byte[] segment, int at) {
-    return SparseFiles.isZero(ByteBuffer.wrap(segment, at, PAGE));
+    return segment[at] == 0 && Arrays.equals(segment, at, at + PAGE, ZEROS, 0, PAGE);
   }
 
   /** The buffer with the record that was last written or read. */
@@ -34,17 +34,37 @@ final class PackRecords {
     return record;
   }
 
+  /** The pages in which two segments differ, up to a length. */
+  static BitSet differences(byte[] before, byte[] after, int length) {
+    BitSet pages = new BitSet();
+    for (int at = 0; at < length; at += PAGE) {
+      int end = Math.min(length, at + PAGE);
+      pages.set(at / PAGE, !Arrays.equals(before, at, end, after, at, end));
+    }
+    return pages;
+  }
+
   /**
-   * Makes the record that turns one segment into another. Returns the bytes of the pages that it
-   * stores.
+   * Makes the record with some pages of a segment, and returns the bytes of those that it stores.
+   * The pack may become the only copy, so the record is expanded once.
    */
-  int write(long number, byte[] before, byte[] after) {
+  int writeChecked(long number, BitSet changed, byte[] segment, byte[] scratch) throws IOException {
+    int stored = write(number, changed, segment);
+    applyTo(scratch);
+    for (int page = changed.nextSetBit(0); page >= 0; page = changed.nextSetBit(page + 1)) {
+      int at = page * PAGE;
+      if (!Arrays.equals(scratch, at, at + PAGE, segment, at, at + PAGE)) {
+        throw new IOException("a record of the pack does not expand to its bytes");
+      }
+    }
+    return stored;
+  }
+
+  private int write(long number, BitSet changed, byte[] after) {
     BitSet stored = new BitSet();
     BitSet zeroed = new BitSet();
-    for (int at = 0; at < Segments.BYTES; at += PAGE) {
-      if (!Arrays.equals(before, at, at + PAGE, after, at, at + PAGE)) {
-        (isZero(after, at) ? zeroed : stored).set(at / PAGE);
-      }
+    for (int page = changed.nextSetBit(0); page >= 0; page = changed.nextSetBit(page + 1)) {
+      (isZero(after, page * PAGE) ? zeroed : stored).set(page);
     }
     int length = stored.cardinality() * PAGE;
     byte[] plain = length == Segments.BYTES ? after : pages;
@@ -119,7 +139,7 @@ final class PackRecords {
       }
     }
     pages(record, false).stream()
-        .forEach(page -> Arrays.fill(segment, page * PAGE, (page + 1) * PAGE, (byte) 0));
+        .forEach(page -> System.arraycopy(ZEROS, 0, segment, page * PAGE, PAGE));
   }
 
   private void decompress(int size, byte[] target, int length) throws IOException {

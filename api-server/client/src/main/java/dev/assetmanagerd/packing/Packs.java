@@ -1,10 +1,12 @@
 package dev.assetmanagerd.packing;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.Ranges;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -16,17 +18,18 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
  * Packs a file, and expands it again. A pack has the pages in which a file differs from at most one
- * base. {@code docs/api/packs.md} describes the format.
+ * base, unless {@link LayerWriter} has written it. {@code docs/api/packs.md} describes the format.
  */
 public final class Packs {
   public static final long MAX_FILE_BYTES = 1L << 40;
@@ -123,8 +126,10 @@ public final class Packs {
           source,
           (number, space) -> {
             Checksums.Part part = whole.measure(number, space.after);
-            boolean differs = !Arrays.equals(space.before, space.after);
-            int stored = differs ? checkedRecord(number, space) : 0;
+            BitSet pages = PackRecords.differences(space.before, space.after, Segments.BYTES);
+            boolean differs = !pages.isEmpty();
+            int stored =
+                differs ? space.records.writeChecked(number, pages, space.after, space.before) : 0;
             return () -> {
               whole.add(part);
               if (differs) {
@@ -140,16 +145,6 @@ public final class Packs {
     return base.isEmpty() || changed.get() <= Math.min(limit, whole.dataBytes() / 2);
   }
 
-  /** The pack may become the only copy, so each record is expanded once. */
-  private static int checkedRecord(long number, SegmentLoop.Space space) throws IOException {
-    int stored = space.records.write(number, space.before, space.after);
-    space.records.applyTo(space.before);
-    if (!Arrays.equals(space.before, space.after)) {
-      throw new IOException("a record of the pack does not expand to its bytes");
-    }
-    return stored;
-  }
-
   @CanIgnoreReturnValue
   private static int append(ByteBuffer bytes, FileChannel out, CRC32C crc) throws IOException {
     int length = bytes.remaining();
@@ -162,7 +157,7 @@ public final class Packs {
 
   /** Returns the pages that a pack stores, or else those that it makes zeros. */
   public static List<SparseFiles.Data> pages(Path pack, boolean stored) throws IOException {
-    List<SparseFiles.Data> ranges = new ArrayList<>();
+    List<SparseFiles.Data> ranges = new Ranges();
     try (PackReader in = new PackReader(pack)) {
       for (long number = in.next(0); number != Segments.END; number = in.next(number + 1)) {
         Layers.addPages(ranges, number, in.pages(stored), Long.MAX_VALUE);
@@ -172,14 +167,28 @@ public final class Packs {
     return ranges;
   }
 
-  /** Returns what the header of a pack says: the size of the file, and its {@code pack}. */
+  /**
+   * Returns what the header of a pack says: the size of the file, and its {@code pack}. A layered
+   * pack does not name the members below it.
+   */
   public static SetFile describe(Path pack) throws IOException {
+    LayeredPack layered = LayeredPack.read(pack).orElse(null);
+    if (layered != null) {
+      return SetFile.newBuilder()
+          .setSizeBytes(layered.sizeBytes())
+          .setPack(
+              Pack.newBuilder()
+                  .setSizeBytes(Files.size(pack))
+                  .setDataBytes(layered.dataBytes())
+                  .setTreeDigest(layered.digest()))
+          .build();
+    }
     ByteBuffer header;
     try (InputStream in = Files.newInputStream(pack)) {
       header = ByteBuffer.wrap(in.readNBytes(HEADER_BYTES));
     }
     if (header.remaining() < HEADER_BYTES || header.getLong() != MAGIC) {
-      throw new BadPackException("it does not begin with the header of AMPACK1");
+      throw new BadPackException("it does not begin with the header of AMPACK1 or AMPACK2");
     }
     long size = header.getLong();
     Pack.Builder found =
@@ -218,17 +227,40 @@ public final class Packs {
   @CanIgnoreReturnValue
   public static int expand(SetFile expected, Path pack, Optional<Path> base, Path target)
       throws IOException {
-    Pack wanted = expected.getPack().toBuilder().clearBaseId().build();
-    SetFile header = describe(pack);
-    if (!header.getPack().equals(wanted) || header.getSizeBytes() != expected.getSizeBytes()) {
-      throw new BadPackException("its header differs from the manifest");
+    return expand(expected, Stream.concat(Stream.of(pack), base.stream()).toList(), target);
+  }
+
+  /** The same for a pack of either format, with its members from the top down. */
+  @CanIgnoreReturnValue
+  public static int expand(SetFile expected, List<Path> members, Path target) throws IOException {
+    Layers file = open(expected, members);
+    if (Manifests.isLayered(expected)) {
+      return new PageScan(file, Optional.empty(), Optional.empty())
+          .expand(expected, target)
+          .crc()
+          .orElseThrow();
     }
-    Checksums sums = new Checksums(header.getSizeBytes(), true);
-    Layers.ofPack(pack, base).writeTo(target, sums, wanted.getDataBytes());
+    Pack wanted = expected.getPack();
+    Checksums sums = new Checksums(file.sizeBytes(), true);
+    file.writeTo(target, sums, wanted.getDataBytes());
     if (!sums.digest().equals(wanted.getSparseDigest())) {
       throw new BadPackException("the expanded file does not have its digest");
     }
     return sums.crc();
+  }
+
+  /** Like {@link Layers#ofPack}, but compares the pack's header with its manifest. */
+  public static Layers open(SetFile expected, List<Path> members) throws IOException {
+    Pack.Builder wanted = expected.getPack().toBuilder().clearBaseId();
+    if (Manifests.isLayered(expected)) {
+      wanted.clearLayers().clearBaseChecksum().clearBasePacked();
+    }
+    SetFile header = describe(members.get(0));
+    if (!header.getPack().equals(wanted.build())
+        || header.getSizeBytes() != expected.getSizeBytes()) {
+      throw new BadPackException("its header differs from the manifest");
+    }
+    return Layers.ofPack(members);
   }
 
   /**
@@ -238,7 +270,9 @@ public final class Packs {
   public static void applyToStart(InputStream pack, byte[] start) throws IOException {
     PackRecords records = new PackRecords();
     DataInputStream in = new DataInputStream(pack);
-    in.skipNBytes(HEADER_BYTES);
+    in.skipNBytes(
+        (in.readLong() == LayeredPack.MAGIC ? LayeredPack.HEADER_BYTES : HEADER_BYTES)
+            - Long.BYTES);
     for (long number = in.readLong();
         number >= 0 && number < Segments.count(start.length);
         number = in.readLong()) {

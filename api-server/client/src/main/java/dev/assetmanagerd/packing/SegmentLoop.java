@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -30,6 +31,15 @@ final class SegmentLoop {
     final byte[] before = new byte[Segments.BYTES];
     final byte[] after = new byte[Segments.BYTES];
     final PackRecords records = new PackRecords();
+
+    /**
+     * The pages of {@link #after} that a layer has set. If the file is partial, the others are
+     * undefined.
+     */
+    final BitSet covered = new BitSet();
+
+    /** The segment's row in the loop's table. */
+    PageHashes known = PageHashes.NONE;
   }
 
   /** Runs for several segments at once. */
@@ -49,6 +59,7 @@ final class SegmentLoop {
   private final List<Segments> before;
   private final List<Segments> after;
   private final boolean fillsBefore;
+  private final boolean partial;
   private final boolean afterBuildsOnBefore;
   private final long count;
   private final Work work;
@@ -65,6 +76,7 @@ final class SegmentLoop {
     // A base that is part of both files is read once.
     this.afterBuildsOnBefore = old.isPresent() && now.buildsOn(old.get());
     this.fillsBefore = old.isPresent();
+    this.partial = now.isPartial();
     this.before = old.isPresent() ? old.get().open(0, open) : List.of();
     this.after = now.open(afterBuildsOnBefore ? before.size() : 0, open);
     this.count = Segments.count(now.sizeBytes());
@@ -93,6 +105,15 @@ final class SegmentLoop {
       if (failure != null) {
         throw Await.asIoOrThrow(failure);
       }
+    }
+  }
+
+  /** Visits each segment that the file or a table has. Blocks. */
+  static void runWithTable(Optional<Segments> table, Layers now, Work work) throws IOException {
+    try (Closer open = Closer.create()) {
+      SegmentLoop loop = new SegmentLoop(Optional.empty(), now, work, open);
+      table.ifPresent(loop.after::add);
+      loop.run();
     }
   }
 
@@ -143,9 +164,11 @@ final class SegmentLoop {
     }
     if (afterBuildsOnBefore) {
       System.arraycopy(space.before, 0, space.after, 0, Segments.BYTES);
-    } else {
+    } else if (!partial) {
       clear(space.after);
     }
+    space.covered.clear();
+    space.known = PageHashes.NONE;
     apply(step.after(), space.after, space);
     InOrder rest = work.run(step.number(), space);
     if (awaitTurn(step.ticket())) {
@@ -163,7 +186,7 @@ final class SegmentLoop {
   private static void apply(List<Segments.Piece> pieces, byte[] segment, Space space)
       throws IOException {
     for (Segments.Piece piece : pieces) {
-      piece.applyTo(segment, space.records);
+      piece.applyTo(segment, space);
     }
   }
 

@@ -22,8 +22,8 @@ interface Segments extends Closeable {
 
   /** What a layer has of one segment. Any thread may read it, until the layer is closed. */
   interface Piece {
-    /** Lays the piece over the bytes of the lower layers. */
-    void applyTo(byte[] segment, PackRecords records) throws IOException;
+    /** Lays the piece over the bytes of the lower layers, and marks its pages as covered. */
+    void applyTo(byte[] segment, SegmentLoop.Space space) throws IOException;
   }
 
   /** Returns the number of the first segment from this one on that has a piece, or {@link #END}. */
@@ -69,13 +69,14 @@ interface Segments extends Closeable {
                 .mapToObj(data::get)
                 .takeWhile(part -> part.start() < start + BYTES)
                 .toList();
-        return (segment, records) -> {
+        return (segment, space) -> {
           for (DiffCopy.Part part : parts) {
             int from = (int) Math.max(0, part.start() - start);
             ByteBuffer room =
                 ByteBuffer.wrap(segment)
                     .limit((int) Math.min(BYTES, part.end() - start))
                     .position(from);
+            space.covered.set(from / PAGE_BYTES, (room.limit() + PAGE_BYTES - 1) / PAGE_BYTES);
             if (!fill(in, room, part.offset() + start + from - part.start())) {
               throw new EOFException(file.path() + " has shrunk");
             }

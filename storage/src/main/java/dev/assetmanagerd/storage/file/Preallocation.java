@@ -12,6 +12,7 @@ import java.nio.file.StandardOpenOption;
 public final class Preallocation {
   private static final int ENOSPC = 28;
   private static final int EDQUOT = 122;
+  private static final int PUNCH_HOLE_AND_KEEP_SIZE = 3;
 
   static {
     if (LibC.INSTANCE != null) {
@@ -45,6 +46,28 @@ public final class Preallocation {
       return fallocate(fd, 0, 0, bytes) == 0;
     } catch (LastErrorException e) {
       return e.getErrorCode() != ENOSPC && e.getErrorCode() != EDQUOT;
+    } finally {
+      if (fd >= 0) {
+        libC.close(fd);
+      }
+    }
+  }
+
+  /**
+   * Turns a range of a file into zeros, and frees its blocks. Returns false if that is not
+   * possible.
+   */
+  public static boolean tryPunchHole(Path file, long offset, long length) {
+    LibC libC = LibC.INSTANCE;
+    if (libC == null) {
+      return false;
+    }
+    int fd = -1;
+    try {
+      fd = libC.open(file.toString(), LibC.O_WRONLY | LibC.O_CLOEXEC);
+      return fallocate(fd, PUNCH_HOLE_AND_KEEP_SIZE, offset, length) == 0;
+    } catch (LastErrorException e) {
+      return false;
     } finally {
       if (fd >= 0) {
         libC.close(fd);

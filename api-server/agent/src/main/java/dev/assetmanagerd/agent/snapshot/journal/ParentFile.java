@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The file that a diff applies to, in the form in which this host has it: plain, or as a pack with
@@ -41,7 +42,10 @@ public record ParentFile(Map<Form, Link> links, Optional<DiffCopy> diff) impleme
     Layers below =
         plain.isPresent()
             ? Layers.of(plain.get())
-            : Layers.ofPack(path(Form.LINK_PACK).orElseThrow(), path(Form.LINK_BASE));
+            : Layers.ofPack(
+                Stream.of(Form.LINK_PACK, Form.LINK_BASE)
+                    .flatMap(form -> path(form).stream())
+                    .toList());
     return diff.map(below::with).orElse(below);
   }
 

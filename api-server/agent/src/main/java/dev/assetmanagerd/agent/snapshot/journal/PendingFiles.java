@@ -90,6 +90,14 @@ public final class PendingFiles {
     return directory.resolve(fileName(name, form));
   }
 
+  /**
+   * A name for one of several things that belong to a file. No file of a set has a slash in its
+   * name.
+   */
+  static String part(String name, Object which) {
+    return name + "/" + which;
+  }
+
   private static String fileName(String name, Form form) {
     return Manifests.checksum(ByteString.copyFromUtf8(name)) + "." + Ascii.toLowerCase(form.name());
   }

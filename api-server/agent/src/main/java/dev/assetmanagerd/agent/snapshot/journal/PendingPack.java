@@ -4,10 +4,12 @@ import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
@@ -15,9 +17,11 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +31,20 @@ import org.slf4j.LoggerFactory;
  */
 public record PendingPack(PendingFile file) {
   private static final Logger log = LoggerFactory.getLogger(PendingPack.class);
+
+  /**
+   * The names under which {@link PendingFiles} has the packs of a planned file: its new layers,
+   * lowest first, and then its own.
+   */
+  public static List<String> names(SetFile planned) {
+    return names(planned.getName(), Manifests.newSizes(planned).size());
+  }
+
+  private static List<String> names(String file, int pieces) {
+    return IntStream.range(0, pieces)
+        .mapToObj(i -> i == pieces - 1 ? file : PendingFiles.part(file, i))
+        .toList();
+  }
 
   /** Whether the pack is still as it was written. */
   public boolean isIntact() throws IOException {

@@ -1,0 +1,50 @@
+package dev.assetmanagerd.packing;
+
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.set.v1.SetFile;
+import java.util.List;
+
+/** The sizes from which files are treated as large. Tests lower them with system properties. */
+public final class PackSizes {
+  public static final String SMALL_PROPERTY = "assetmanagerd.packs.smallBytes";
+  public static final String PIECE_PROPERTY = "assetmanagerd.packs.pieceBytes";
+
+  /** With the pages that later layers supersede, pieces take at most half of a set's layers. */
+  private static final int PIECES_PER_SET = 300;
+
+  /** S3 takes 5 GiB in one request. */
+  private static final long MAX_PIECE_BYTES = 4L << 30;
+
+  private PackSizes() {}
+
+  private static long smallBytes() {
+    return Long.getLong(SMALL_PROPERTY, 1 << 20);
+  }
+
+  /** For a small file, a table and more members would cost more than they save. */
+  public static boolean deservesLayers(long sizeBytes) {
+    return sizeBytes > smallBytes();
+  }
+
+  /** Whether reading so much data just to check it would delay a VM noticeably. */
+  public static boolean isLarge(long dataBytes) {
+    return dataBytes > 16 * smallBytes();
+  }
+
+  /** The size at which a pack of one of these files is continued in another piece. */
+  public static long pieceBytes(List<SetFile> set) {
+    return Math.max(
+        Long.getLong(PIECE_PROPERTY, 128 << 20),
+        Math.min(MAX_PIECE_BYTES, Packs.maxBytes(totalBytes(set)) / PIECES_PER_SET));
+  }
+
+  /** A file's share of the layers that its set may have. */
+  public static long maxLayers(long sizeBytes, List<SetFile> set) {
+    int half = Manifests.MAX_LAYERS / 2;
+    return half / set.size() + half * sizeBytes / Math.max(1, totalBytes(set));
+  }
+
+  private static long totalBytes(List<SetFile> set) {
+    return set.stream().mapToLong(SetFile::getSizeBytes).sum();
+  }
+}

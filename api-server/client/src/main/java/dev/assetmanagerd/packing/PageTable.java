@@ -1,0 +1,156 @@
+package dev.assetmanagerd.packing;
+
+import com.google.common.primitives.Ints;
+import com.google.common.primitives.Longs;
+import java.io.BufferedInputStream;
+import java.io.Closeable;
+import java.io.DataInputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.Objects;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A local file with the hash and the fingerprint of each page of another file. With it, the next
+ * version of that file can be packed or verified by hashing only what has changed.
+ *
+ * <p>It has a magic number, the key of its fingerprints, a row for each segment with data, an end
+ * mark, and then the file's size, its digest, and the CRC32C of all that. Every use reads it to its
+ * end, and fails there if it is damaged.
+ *
+ * @param sizeBytes of the file that it describes
+ * @param digest the tree digest of that file
+ */
+public record PageTable(Path path, long sizeBytes, String digest) {
+  private static final long MAGIC = 0x414d5441424c310aL; // "AMTABL1\n"
+  private static final int DIGEST_BYTES = 32;
+  private static final int TRAILER_BYTES = Long.BYTES + DIGEST_BYTES + Integer.BYTES;
+  private static final int BUFFER_BYTES = 128 << 10;
+
+  public static PageTable open(Path path) throws IOException {
+    ByteBuffer trailer = ByteBuffer.allocate(TRAILER_BYTES);
+    try (FileChannel in = FileChannel.open(path)) {
+      if (in.size() < TRAILER_BYTES || !Segments.fill(in, trailer, in.size() - TRAILER_BYTES)) {
+        throw new BadTableException(path);
+      }
+    }
+    return new PageTable(
+        path,
+        trailer.getLong(0),
+        HexFormat.of().formatHex(trailer.array(), Long.BYTES, Long.BYTES + DIGEST_BYTES));
+  }
+
+  /** The largest size of the table of a file. */
+  public static long maxBytes(long sizeBytes, long dataBytes) {
+    long pages = dataBytes / Segments.PAGE_BYTES + 1;
+    return 2L * Fingerprints.KEY_BYTES
+        + pages * PageHashes.BYTES_PER_PAGE
+        + Math.min(pages, Segments.count(sizeBytes)) * PageHashes.HEAD_BYTES;
+  }
+
+  /** Gives each segment of a {@link SegmentLoop} its row. */
+  static final class Reader implements Segments {
+    private final PageTable table;
+    private final CRC32C crc = new CRC32C();
+    private final DataInputStream in;
+    private long upcoming = -1;
+    private @Nullable PageHashes row;
+
+    Reader(PageTable table) throws IOException {
+      this.table = table;
+      this.in =
+          new DataInputStream(
+              new CheckedInputStream(
+                  new BufferedInputStream(Files.newInputStream(table.path()), BUFFER_BYTES), crc));
+    }
+
+    /** Call this first. */
+    Fingerprints readKey() throws IOException {
+      ByteBuffer head = ByteBuffer.wrap(in.readNBytes(Long.BYTES + Fingerprints.KEY_BYTES));
+      require(head.remaining() == Long.BYTES + Fingerprints.KEY_BYTES && head.getLong() == MAGIC);
+      return new Fingerprints(head);
+    }
+
+    @Override
+    public long next(long from) throws IOException {
+      if (row != null || upcoming == END) {
+        return upcoming;
+      }
+      try {
+        long number = in.readLong();
+        if (number == END) {
+          require(in.readLong() == table.sizeBytes());
+          require(HexFormat.of().formatHex(in.readNBytes(DIGEST_BYTES)).equals(table.digest()));
+          int computed = (int) crc.getValue();
+          require(in.readInt() == computed);
+        } else {
+          require(number > upcoming && number < Segments.count(table.sizeBytes()));
+          row = PageHashes.readAfterNumber(number, in);
+        }
+        upcoming = number;
+        return number;
+      } catch (EOFException e) {
+        throw new BadTableException(table.path());
+      }
+    }
+
+    @Override
+    public Segments.Piece take(long number) {
+      PageHashes taken = Objects.requireNonNull(row);
+      row = null;
+      return (segment, space) -> space.known = taken;
+    }
+
+    private void require(boolean intact) throws BadTableException {
+      if (!intact) {
+        throw new BadTableException(table.path());
+      }
+    }
+
+    @Override
+    public void close() throws IOException {
+      in.close();
+    }
+  }
+
+  /** For one thread at a time. */
+  static final class Writer implements Closeable {
+    private final SummedFile out;
+    private final CRC32C crc = new CRC32C();
+
+    Writer(Path path, Fingerprints fingerprints) throws IOException {
+      this.out = new SummedFile(path);
+      write(Longs.toByteArray(MAGIC));
+      write(fingerprints.key());
+    }
+
+    void add(PageHashes row) throws IOException {
+      write(row.bytes);
+    }
+
+    private void write(byte[] bytes) throws IOException {
+      crc.update(bytes);
+      out.write(ByteBuffer.wrap(bytes));
+    }
+
+    WrittenFile finish(long sizeBytes, String digest) throws IOException {
+      write(Longs.toByteArray(Segments.END));
+      write(Longs.toByteArray(sizeBytes));
+      write(HexFormat.of().parseHex(digest));
+      write(Ints.toByteArray((int) crc.getValue()));
+      return out.finish();
+    }
+
+    @Override
+    public void close() throws IOException {
+      out.close();
+    }
+  }
+}

@@ -1,0 +1,89 @@
+package dev.assetmanagerd.packing;
+
+import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.Preallocation;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.concurrent.Semaphore;
+
+/**
+ * Writes pages at their offsets in a plain file, and makes holes of those that are zeros. For one
+ * thread at a time.
+ */
+final class PageWriter implements Closeable {
+  /** A burst of resumes ends sooner for most if the large files are written a few at a time. */
+  private static final Semaphore LARGE_WRITES = new Semaphore(4, true);
+
+  private static final long LARGE_BYTES = 16 << 20;
+  private static final int PAGE = Segments.PAGE_BYTES;
+
+  private final Path path;
+  private final RandomAccessFile out;
+  private final EarlyFlush flush;
+  private final Layers source;
+  private final long maxDataBytes;
+  private final boolean large;
+  private long dataBytes;
+
+  /** Empties the file, unless the source has only changes. */
+  PageWriter(Path path, Layers source, long maxDataBytes) throws IOException {
+    this.path = path;
+    this.source = source;
+    this.maxDataBytes = maxDataBytes;
+    this.flush = new EarlyFlush(path);
+    this.out = new RandomAccessFile(path.toFile(), "rw");
+    try {
+      if (!source.isPartial() && out.length() > 0) {
+        out.setLength(0);
+      }
+      out.setLength(source.sizeBytes());
+    } catch (IOException e) {
+      out.close();
+      throw e;
+    }
+    this.large = !source.isPartial() && source.dataBytes() > LARGE_BYTES;
+    if (large) {
+      LARGE_WRITES.acquireUninterruptibly();
+    }
+  }
+
+  void write(long number, byte[] segment, BitSet pages) throws IOException {
+    long origin = number * Segments.BYTES;
+    int length = (int) Math.min(Segments.BYTES, source.sizeBytes() - origin);
+    int first = pages.nextSetBit(0);
+    while (first >= 0 && first * PAGE < length) {
+      boolean zeros = PackRecords.isZero(segment, first * PAGE);
+      int end = first + 1;
+      while (pages.get(end) && PackRecords.isZero(segment, end * PAGE) == zeros) {
+        end++;
+      }
+      ByteBuffer run =
+          ByteBuffer.wrap(segment).limit(Math.min(length, end * PAGE)).position(first * PAGE);
+      long start = origin + run.position();
+      int bytes = run.remaining();
+      dataBytes += zeros ? 0 : bytes;
+      if (dataBytes > maxDataBytes) {
+        throw new BadPackException("it has more than its " + maxDataBytes + " bytes of data");
+      }
+      if (!zeros || (source.isPartial() && !Preallocation.tryPunchHole(path, start, bytes))) {
+        SparseFiles.writeAll(out.getChannel(), run, origin);
+        flush.wrote(start, bytes);
+      }
+      first = pages.nextSetBit(end);
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (large) {
+      LARGE_WRITES.release();
+    }
+    flush.close();
+    out.close();
+  }
+}
