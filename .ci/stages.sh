@@ -82,7 +82,7 @@ stage_package() {
 chaos() {
   build
   use_newer_jdk
-  cluster-tests/chaos --require-all --at-once 2 "$@"
+  cluster-tests/chaos --require-all --at-once 2 "$@" | tee "$work/chaos.log"
 }
 
 stage_chaos() { chaos ci --faults 2 --seed "$seed" --second-try; }
@@ -103,6 +103,13 @@ slow_tests() { # TAG
 stage_crashes() { slow_tests crashes; }
 
 stage_recovery() { slow_tests recovery; }
+
+stage_drills() { slow_tests drills; }
+
+stage_assets() {
+  use_guests
+  slow_tests assets
+}
 
 stage_operations() {
   use_release $last_release

@@ -333,6 +333,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
+  @Tag("images")
   void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
     Guide.Step step = Guide.of("docs/operations/vm-settings.md").steps().get(0);
 

@@ -37,13 +37,14 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/**
- * The main job on three real nodes and an agent. All other cluster tests have the tag {@code slow}.
- */
+/** The main job on three real nodes and an agent. */
+@Tag("slow")
+@Tag("assets")
 @Timeout(300)
 final class MainJobTest {
   private static final Duration COLLECTED_MAX = Duration.ofSeconds(60);
@@ -52,8 +53,7 @@ final class MainJobTest {
 
   @Test
   void assetsAreServedAndVmsArePausedWhileTheLeaderDies() throws Exception {
-    // For four starts of a node, an archive of classes takes longer to make than it saves.
-    TestCluster cluster = clusters.start(3, ClusterOptions::withoutClassArchive);
+    TestCluster cluster = clusters.start(3);
     Node leader = cluster.leader();
     List<Node> followers = cluster.nodes().stream().filter(node -> node != leader).toList();
     Node one = followers.get(0);

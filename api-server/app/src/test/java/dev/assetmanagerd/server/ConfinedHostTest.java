@@ -66,6 +66,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * host "owner".
  */
 @Tag("slow")
+@Tag("drills")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ConfinedHostTest {

@@ -42,6 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Moves the store of one node. */
 @Tag("slow")
+@Tag("drills")
 @Timeout(600)
 class MovingTheStoreTest {
   private static final String TRANSFER = "assetmanagerd.transfer.v1.TransferService/";
