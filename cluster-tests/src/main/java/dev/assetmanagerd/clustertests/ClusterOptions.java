@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * How to start a {@link TestCluster}.
@@ -76,11 +75,6 @@ public record ClusterOptions(
     more.put(setting, value);
     return new ClusterOptions(
         nodes, directory, more, jvmArguments, failPoints, fakeTime, network, planted, encryption);
-  }
-
-  /** Returns a copy whose nodes do not wait for a {@link ClassArchive}. */
-  public ClusterOptions withoutClassArchive() {
-    return withJvm(Stream.concat(jvmArguments.stream(), Stream.of("-Xshare:auto")).toList());
   }
 
   /** Returns a copy with these JVM arguments instead of the default ones. */

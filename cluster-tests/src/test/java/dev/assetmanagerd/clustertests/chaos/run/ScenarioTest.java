@@ -44,6 +44,7 @@ final class ScenarioTest {
           .doesNotHaveDuplicates();
       reached.addAll(ids);
     }
+    assertThat(reached).contains("pauses", "vms");
     assertThat(Nemeses.all()).allMatch(nemesis -> reached.contains(nemesis.id()));
     assertThat(AgentScenario.values()).allMatch(scenario -> reached.contains(scenario.id()));
   }
