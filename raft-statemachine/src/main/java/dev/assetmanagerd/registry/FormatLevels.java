@@ -94,6 +94,9 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
+    if (set.getFilesShareLabels()) {
+      kind = Math.max(kind, Feature.LAYERS.level());
+    }
     if (isAboutRuns(command) || set.getSnapshot().getNote().getUses().getImageRequiresCount() > 0) {
       kind = Math.max(kind, Feature.VM_RUNS.level());
     }

@@ -68,6 +68,14 @@ final class ModelSets {
   }
 
   String register(RegisterSet c, String caller) {
+    if (c.getFilesShareLabels()) {
+      RegisterSet.Builder plain = c.toBuilder().clearFilesShareLabels();
+      plain
+          .getFilesBuilderList()
+          .forEach(
+              file -> file.getAssetBuilder().putAllLabels(c.getSet().getAsset().getLabelsMap()));
+      return register(plain.build(), caller);
+    }
     String id = c.getSet().getAsset().getId();
     if (c.getSet().getAsset().getType() != AssetType.ASSET_TYPE_SET) {
       return Model.no(Rule.RULE_INVALID, "set");

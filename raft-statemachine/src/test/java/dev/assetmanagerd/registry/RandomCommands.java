@@ -202,6 +202,7 @@ final class RandomCommands {
                   ? AssetType.ASSET_TYPE_SET_FILE
                   : AssetType.ASSET_TYPE_SNAPSHOT_FILE));
     }
+    set.setFilesShareLabels(set.getFilesCount() > 1);
     if (set.getFilesCount() == 0 || random.nextInt(4) == 0) {
       int number = random.nextInt(ASSETS);
       set.addMembers(ModelSets.member(asset(number, number % CONTENTS)));

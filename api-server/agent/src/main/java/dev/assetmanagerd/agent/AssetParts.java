@@ -16,6 +16,7 @@ import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
@@ -24,6 +25,7 @@ import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ScheduledExecutorService;
 
 /** Assembles the parts of an agent that find assets and fetch them, with or without the cluster. */
@@ -87,7 +89,8 @@ final class AssetParts {
                 catalog.age().orElse(Duration.ZERO)));
     nodes.members(catalog.members());
     ScheduledExecutorService timer = with.threads(Threads.timer("agent-timer"));
-    return new Cluster(nodes, timer, with.closed(new Bucket(timer)));
+    return new Cluster(
+        nodes, timer, with.closed(new Bucket(timer, ProcessEnvironment.variables())));
   }
 
   private boolean isAwaited(Asset asset) {
@@ -96,6 +99,15 @@ final class AssetParts {
 
   void registerMetrics(Meters meters, AgentSettings settings) {
     CacheMetrics.bind(cache, List.of("bucket", "swarm", "node"), meters);
+    Map.of("upload", cluster.bucket().uploads, "download", cluster.bucket().downloads)
+        .forEach(
+            (direction, fallbacks) ->
+                meters.counter(
+                    "assetmanager_agent_bucket_fallbacks",
+                    "Saves and fetches of packs that could not use the bucket directly",
+                    fallbacks::count,
+                    "direction",
+                    direction));
     meters.counter(
         "assetmanager_agent_recent_answers",
         "Reads that this agent has answered by itself within READ_MAX_AGE",

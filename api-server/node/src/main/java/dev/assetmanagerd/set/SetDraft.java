@@ -123,7 +123,7 @@ final class SetDraft implements AutoCloseable {
     if (plan.snapshot()
         && node.registry()
             .<Boolean>readLocal(view -> view.asset(plan.wanted().getId()).isEmpty())) {
-      Asset member = node.blobs().findLost(plan.members().keySet()).orElse(null);
+      Asset member = node.blobs().findLost(plan.membersToCheck()).orElse(null);
       if (member != null) {
         node.files().suspect(member);
         throw ErrorReason.BASE_UNREADABLE.addTo(
@@ -201,7 +201,7 @@ final class SetDraft implements AutoCloseable {
   }
 
   /** Makes the checks of {@link #check}, so that no bytes are stored in vain. */
-  SignSnapshotResponse sign(List<String> checksums) throws IOException {
+  SignSnapshotResponse sign(List<String> checksums, boolean resuming) throws IOException {
     if (!hasOnlyPacks()) {
       return SignSnapshotResponse.getDefaultInstance();
     }
@@ -213,7 +213,8 @@ final class SetDraft implements AutoCloseable {
             scope,
             request.getVm().getName(),
             List.copyOf(uploaded.keySet()),
-            withBytes(json.size(), Manifests.checksum(json)).build());
+            withBytes(json.size(), Manifests.checksum(json)).build(),
+            resuming);
   }
 
   private Asset.Builder withBytes(long sizeBytes, String checksum) {
@@ -277,6 +278,12 @@ final class SetDraft implements AutoCloseable {
             List<RegisterAsset.Builder> put = put(parts);
             RegisterSet.Builder command = planned.toBuilder();
             put.subList(0, uploaded.size()).forEach(command::addFiles);
+            if (Manifests.files(manifest).stream().anyMatch(Manifests::isLayered)) {
+              command
+                  .setFilesShareLabels(true)
+                  .getFilesBuilderList()
+                  .forEach(file -> file.getAssetBuilder().clearLabels());
+            }
             command.setSet(
                 put.get(uploaded.size())
                     .setQuotaReservationId(quota.id())

@@ -67,7 +67,7 @@ public final class SetLists {
         .setState(state(view.snapshots(), set, snapshot.getVm()))
         .setFullBytes(
             manifest.getVariantsList().stream().mapToLong(SetLists::fullBytes).max().orElse(0))
-        .setStoredBytes(view.sets().storedBytes(set))
+        .setStoredBytes(view.sets().storedBytes(set, view.clusterTimeMillis()))
         .build();
   }
 

@@ -217,7 +217,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
         response,
         () -> {
           try (SetDraft draft = SetDraft.begin(node, CallScope.current(), request.getSet(), true)) {
-            return draft.sign(request.getChecksumsList());
+            return draft.sign(request.getChecksumsList(), request.getResuming());
           }
         });
   }

@@ -386,6 +386,10 @@ public final class BlobPublisher {
     return outcome;
   }
 
+  Duration reservationTime() {
+    return reservation;
+  }
+
   ReserveBlob reservation(StoreInUse store, Asset asset) {
     return ReserveBlob.newBuilder()
         .setBackend(store.record(asset).getBackend())

@@ -19,10 +19,14 @@ import java.util.function.Supplier;
  */
 public record DirectPacks(Supplier<Optional<DirectUploads>> store) {
   /** A request has to begin within this time. Its URL gives away a VM's memory until then. */
-  private static final Duration VALIDITY = Duration.ofMinutes(10);
+  static final Duration VALIDITY = Duration.ofMinutes(10);
 
   public boolean isOffered() {
     return store.get().isPresent();
+  }
+
+  boolean takesUploads() {
+    return store.get().filter(DirectUploads::checksDigests).isPresent();
   }
 
   /** Empty if the bytes must pass a node. */

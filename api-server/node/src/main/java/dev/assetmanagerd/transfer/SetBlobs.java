@@ -2,6 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Comparators;
 import com.google.common.collect.Streams;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
@@ -33,6 +34,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -41,6 +43,9 @@ import java.util.stream.Stream;
  */
 public final class SetBlobs {
   private static final int MAX_SEEN = 10_000;
+
+  /** How often a host renews within the validity. It has the remaining time for a restart. */
+  private static final int RENEWALS = 4;
 
   /**
    * One blob of a set.
@@ -156,11 +161,15 @@ public final class SetBlobs {
     return Optional.of(found).filter(all -> all.size() == assets.size());
   }
 
-  /** Reserves the blobs of a snapshot, and signs a request for each pack, or for none. */
-  public SignSnapshotResponse sign(CallScope scope, String vm, List<Asset> packs, Asset set)
+  /**
+   * Reserves the blobs of a snapshot, and signs a request for each pack, or for none. A pack keeps
+   * its location for as long as it has a reservation, so that an upload can resume.
+   */
+  public SignSnapshotResponse sign(
+      CallScope scope, String vm, List<Asset> packs, Asset set, boolean resuming)
       throws IOException {
     SignSnapshotResponse.Builder response = SignSnapshotResponse.newBuilder();
-    if (!direct.isOffered()) {
+    if (!direct.takesUploads()) {
       return response.build();
     }
     List<BlobReserved> reserved =
@@ -178,7 +187,41 @@ public final class SetBlobs {
       }
       response.addPuts(put.get()).getStoredBuilder().addChecksums(packs.get(i).getChecksum());
     }
-    return response.build();
+    Duration validity = Comparators.min(DirectPacks.VALIDITY, publisher.reservationTime());
+    return response
+        .addAllPresent(resuming ? present(packs, reserved) : List.of())
+        .setRenewMillis(validity.dividedBy(RENEWALS).toMillis())
+        .build();
+  }
+
+  /** The blob of an existing asset is always sent again, because it may be damaged. */
+  private List<Integer> present(List<Asset> packs, List<BlobReserved> reserved) throws IOException {
+    List<Callable<Boolean>> checks = new ArrayList<>();
+    Streams.forEachPair(
+        packs.stream(),
+        reserved.stream(),
+        (pack, blob) ->
+            checks.add(
+                () ->
+                    !registry.<Boolean>readLocal(view -> view.hasContent(pack.getChecksum()))
+                        && has(
+                            blob.getLocation(),
+                            new Sha256(pack.getChecksum()),
+                            pack.getSizeBytes())));
+    List<Boolean> found = all(checks);
+    return IntStream.range(0, found.size()).filter(found::get).boxed().toList();
+  }
+
+  /**
+   * Some stores check a digest, but do not report it. Every signed request names the digest of its
+   * location, so no other bytes can have arrived there.
+   */
+  private boolean has(String location, Sha256 digest, long sizeBytes) throws IOException {
+    return reader
+        .stat(location)
+        .filter(blob -> blob.sizeBytes() == sizeBytes)
+        .filter(blob -> blob.digest().map(digest::equals).orElseGet(direct::takesUploads))
+        .isPresent();
   }
 
   /**
@@ -203,11 +246,7 @@ public final class SetBlobs {
 
       @Override
       public void put(String location) throws IOException {
-        if (reader
-            .stat(location)
-            .filter(
-                blob -> blob.sizeBytes() == sizeBytes && blob.digest().equals(Optional.of(digest)))
-            .isEmpty()) {
+        if (!has(location, digest, sizeBytes)) {
           throw ErrorReason.CHECKSUM_MISMATCH.addTo(
               ApiErrors.invalid(
                   "stored.checksums",

@@ -24,6 +24,11 @@ record WatchedUploads(
     Runnable beforePublishing)
     implements DirectUploads {
   @Override
+  public boolean checksDigests() {
+    return uploads.checksDigests();
+  }
+
+  @Override
   public long maxBytes() {
     return uploads.maxBytes();
   }

@@ -79,7 +79,8 @@ final class SetHandler {
     this.blobs = new BlobRows(sql);
   }
 
-  Outcome register(RegisterSet command, EntryTime time) {
+  Outcome register(RegisterSet given, EntryTime time) {
+    RegisterSet command = given.getFilesShareLabels() ? withSharedLabels(given) : given;
     String id = command.getSet().getAsset().getId();
     boolean isNew = AssetRows.find(sql, id).isEmpty();
     Outcome refusal = malformed(command, time);
@@ -127,6 +128,14 @@ final class SetHandler {
       promised.end(command.getLease().getLeaseId());
     }
     return outcome;
+  }
+
+  private static RegisterSet withSharedLabels(RegisterSet command) {
+    RegisterSet.Builder labelled = command.toBuilder();
+    for (RegisterAsset.Builder file : labelled.getFilesBuilderList()) {
+      file.getAssetBuilder().putAllLabels(command.getSet().getAsset().getLabelsMap());
+    }
+    return labelled.build();
   }
 
   private Outcome promise(PromiseLease command, EntryTime time) {

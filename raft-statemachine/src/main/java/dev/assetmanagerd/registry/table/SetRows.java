@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -69,21 +70,52 @@ public record SetRows(Sql sql, int formatLevel) {
 
   /**
    * The bytes that count for a set. A blob counts for its first asset, and a file for its first
-   * set.
+   * set. Expired saves are about to go, so they are passed over.
    */
-  public long storedBytes(Asset set) {
+  public long storedBytes(Asset set, long clockMillis) {
     return Stream.concat(
             Stream.of(set),
-            files(set).stream().filter(file -> holders(file.getId(), 1).contains(set.getId())))
-        .filter(
-            part ->
-                ids(
-                        "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND status <> 3 AND id < ? LIMIT 1",
-                        part.getLocation(),
-                        part.getId())
-                    .isEmpty())
+            files(set).stream()
+                .filter(
+                    file ->
+                        firstKeeper(file.getId(), clockMillis)
+                            .or(() -> holders(file.getId(), 1).stream().findAny())
+                            .equals(Optional.of(set.getId()))))
+        .filter(part -> !countsForEarlierAsset(part, clockMillis))
         .mapToLong(Asset::getSizeBytes)
         .sum();
+  }
+
+  private Optional<String> firstKeeper(String fileId, long clockMillis) {
+    return ids(
+            "SELECT set_id FROM set_members WHERE asset_id = ?2 AND "
+                + isKept("set_id")
+                + " ORDER BY set_id LIMIT 1",
+            clockMillis,
+            fileId)
+        .stream()
+        .findAny();
+  }
+
+  private boolean countsForEarlierAsset(Asset part, long clockMillis) {
+    String query =
+        """
+        SELECT a.id FROM assets AS a INDEXED BY assets_by_location
+          WHERE location = ?2 AND status <> 3 AND a.id < ?3 AND %s
+            AND (type %s OR EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id AND %s))
+          LIMIT 1
+        """
+            .formatted(isKept("a.id"), NO_FILE, isKept("set_id"));
+    return !ids(query, clockMillis, part.getLocation(), part.getId()).isEmpty();
+  }
+
+  /** The condition that an id is not that of a save which has expired at the time {@code ?1}. */
+  private String isKept(String column) {
+    return Feature.SNAPSHOTS.isIn(formatLevel)
+        ? "NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = "
+            + column
+            + " AND s.expires_at <= ?1)"
+        : "TRUE";
   }
 
   /**

@@ -80,6 +80,9 @@ final class Exchange {
       boolean taken = forward(body, out, request.isChunked());
       InputStream in = new BufferedInputStream(upstream.getInputStream(), BUFFER_BYTES);
       Head response = finalHead(in);
+      if (fault instanceof Fault.WithoutResponseHeader header) {
+        response = response.without(header.name());
+      }
       if (fault instanceof Fault.LostAnswer) {
         throw new ResetException();
       }

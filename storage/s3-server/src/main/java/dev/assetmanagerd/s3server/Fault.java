@@ -31,6 +31,9 @@ public sealed interface Fault {
   /** The server does not get this header, as if it did not support it. */
   record WithoutHeader(String name) implements Fault {}
 
+  /** The client does not get this header of the response. */
+  record WithoutResponseHeader(String name) implements Fault {}
+
   /** A request with this header is answered with this status. Others pass. */
   record RefuseHeader(String name, int code) implements Fault {}
 

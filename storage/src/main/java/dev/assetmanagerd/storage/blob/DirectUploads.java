@@ -27,6 +27,9 @@ public interface DirectUploads {
   /** Returns how many bytes one request can upload. */
   long maxBytes();
 
+  /** Whether the store refuses bytes that do not have the SHA-256 of their request. */
+  boolean checksDigests();
+
   /**
    * Signs an upload of exactly this many bytes. If the store checks digests, only the bytes of this
    * digest can be uploaded.

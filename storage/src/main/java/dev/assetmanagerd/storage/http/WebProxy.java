@@ -20,7 +20,7 @@ public record WebProxy(URI url, List<String> except) {
     private static final long serialVersionUID = 1L;
   }
 
-  HttpHost host() {
+  public HttpHost host() {
     return new HttpHost(
         "http", url.getHost().replaceAll("[\\[\\]]", ""), url.getPort() < 0 ? 80 : url.getPort());
   }
@@ -29,7 +29,7 @@ public record WebProxy(URI url, List<String> except) {
     return !HostList.parse(except).allows(target.uri().getHost(), target.port(), true);
   }
 
-  BasicCredentialsProvider credentials() {
+  public BasicCredentialsProvider credentials() {
     BasicCredentialsProvider credentials = new BasicCredentialsProvider();
     if (url.getUserInfo() != null) {
       String[] parts = url.getUserInfo().split(":", 2);

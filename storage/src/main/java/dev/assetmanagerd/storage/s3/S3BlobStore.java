@@ -74,7 +74,11 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     // A store that only checks MD5 may keep any SHA-256 that a client claims.
     this.attesting =
         findings.checking() && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED;
-    this.uploads = new S3Upload(calls, objects, findings.conditional());
+    S3Calls forParts =
+        findings.partChecksums() == S3Checksums.WHEN_SUPPORTED
+            ? calls
+            : new S3Calls(calls.client(), calls.options().withMd5());
+    this.uploads = new S3Upload(calls, forParts, objects, findings.conditional());
     this.parts = new S3BlobParts(calls, objects, keys, uploads);
     this.direct = new S3DirectUploads(calls, objects, keys, resources, attesting);
   }
@@ -129,7 +133,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         new S3Objects(calls),
         new S3Keys(options.bucket(), options.prefix()),
         StagingArea.at(options.spoolDirectory(), options.nodeId()),
-        new S3Probe.Findings(false, false, false, List.of()),
+        new S3Probe.Findings(false, false, false, options.checksums(), List.of()),
         S3Quarantine.MAX_COPIED_BYTES);
   }
 

@@ -68,6 +68,11 @@ final class S3DirectUploads implements DirectUploads {
   }
 
   @Override
+  public boolean checksDigests() {
+    return attesting;
+  }
+
+  @Override
   public SignedRequest sign(String uploadId, Sha256 digest, long sizeBytes, Duration validity)
       throws IOException {
     return signedPut(keys.directKey(uploadId), digest, sizeBytes, validity);

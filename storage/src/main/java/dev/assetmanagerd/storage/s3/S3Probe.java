@@ -44,10 +44,15 @@ final class S3Probe {
    * @param conditional it can refuse to replace existing objects
    * @param checking it refuses bytes that do not have the announced digest
    * @param deletingVersions it can refuse to delete objects that have changed
+   * @param partChecksums what it accepts for the parts of an upload
    * @param lacks all that it does not support, for people
    */
   record Findings(
-      boolean conditional, boolean checking, boolean deletingVersions, List<String> lacks) {}
+      boolean conditional,
+      boolean checking,
+      boolean deletingVersions,
+      S3Checksums partChecksums,
+      List<String> lacks) {}
 
   private final S3Calls calls;
   private final S3Objects objects;
@@ -80,7 +85,13 @@ final class S3Probe {
       } else if (objects.head(key).flatMap(ObjectHead::digest).isEmpty()) {
         lacks.add("SHA-256 in HEAD");
       }
-      boolean conditional = has("If-None-Match", putInParts(isConditional()));
+      boolean ifAbsent = isConditional();
+      // Some servers take a SHA-256 only for whole objects, which is all that direct uploads need.
+      Parts parts = calls.adapting(adapted -> putInParts(adapted, ifAbsent));
+      if (parts.checksums() != calls.options().checksums()) {
+        lacks.add("SHA-256 for parts");
+      }
+      boolean conditional = has("If-None-Match", parts.conditional());
       requireSameBytes(secondKey);
       if (objects
           .head(secondKey)
@@ -94,7 +105,9 @@ final class S3Probe {
       var unused = has("CopyObject", isCopying(calls));
       boolean checking = has("checks of digests", isChecking());
       boolean deletingVersions = has("If-Match for DELETE", isDeletingVersions());
-      Findings findings = new Findings(conditional, checking, deletingVersions, List.copyOf(lacks));
+      Findings findings =
+          new Findings(
+              conditional, checking, deletingVersions, parts.checksums(), List.copyOf(lacks));
       report(findings);
       return findings;
     } finally {
@@ -110,14 +123,16 @@ final class S3Probe {
     return found;
   }
 
-  /** Returns whether the upload was completed under a condition. */
-  private boolean putInParts(boolean ifAbsent) throws IOException {
+  /** How an upload in parts has succeeded. */
+  private record Parts(S3Checksums checksums, boolean conditional) {}
+
+  private Parts putInParts(S3Calls adapted, boolean ifAbsent) throws IOException {
     try {
-      new PartedUpload(calls).putOnePart(secondKey, content, ifAbsent);
-      return ifAbsent;
+      new PartedUpload(adapted).putOnePart(secondKey, content, ifAbsent);
+      return new Parts(adapted.options().checksums(), ifAbsent);
     } catch (IOException e) {
       if (ifAbsent && S3Errors.isUnsupported(e)) {
-        return putInParts(false);
+        return putInParts(adapted, false);
       }
       throw e;
     }

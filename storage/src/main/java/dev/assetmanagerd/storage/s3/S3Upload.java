@@ -58,13 +58,14 @@ final class S3Upload {
   private final boolean conditional;
 
   /**
+   * @param parts for uploads in parts, which may need other checksums
    * @param conditional whether the store supports {@code If-None-Match}
    */
-  S3Upload(S3Calls calls, S3Objects objects, boolean conditional) {
+  S3Upload(S3Calls calls, S3Calls parts, S3Objects objects, boolean conditional) {
     this.calls = calls;
 
     this.objects = objects;
-    this.multipart = new PartedUpload(calls);
+    this.multipart = new PartedUpload(parts);
     this.conditional = conditional;
   }
 

@@ -178,8 +178,8 @@ class S3ProbeTest {
   @ParameterizedTest
   @CsvSource({
     "'', x-amz-checksum-sha256, 400, SHA-256",
-    "partNumber, x-amz-checksum-sha256, 501, SHA-256",
-    "uploads, x-amz-checksum-algorithm, 501, SHA-256",
+    "partNumber, x-amz-checksum-sha256, 501, SHA-256 for parts",
+    "uploads, x-amz-checksum-algorithm, 501, SHA-256 for parts",
     "uploadId, If-None-Match, 501, If-None-Match",
     "'', x-amz-copy-source, 501, CopyObject"
   })
@@ -195,6 +195,7 @@ class S3ProbeTest {
           Files.write(temp.resolve("backup"), content), "backup", digest(content), content.length);
 
       assertThat(store.lacks()).containsExactly(lacking);
+      assertThat(store.directUploads().checksDigests()).isEqualTo(!lacking.equals("SHA-256"));
     }
     assertThat(bucket.keys()).hasSize(2);
     assertThat(bucket.unfinishedUploads()).isEmpty();

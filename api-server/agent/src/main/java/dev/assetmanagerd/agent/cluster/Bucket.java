@@ -5,6 +5,7 @@ import com.google.common.base.Suppliers;
 import com.google.common.base.Throwables;
 import com.google.common.collect.ImmutableSet;
 import com.google.common.collect.Maps;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Answers;
@@ -15,6 +16,9 @@ import io.grpc.Deadline;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.NoRouteToHostException;
+import java.net.SocketException;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -22,11 +26,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import org.apache.hc.client5.http.HttpResponseException;
 import org.apache.hc.client5.http.classic.methods.HttpUriRequestBase;
 import org.apache.hc.client5.http.config.ConnectionConfig;
 import org.apache.hc.client5.http.config.RequestConfig;
@@ -35,6 +42,7 @@ import org.apache.hc.client5.http.impl.classic.HttpClients;
 import org.apache.hc.client5.http.impl.io.PoolingHttpClientConnectionManagerBuilder;
 import org.apache.hc.core5.http.ClassicHttpResponse;
 import org.apache.hc.core5.http.HttpHost;
+import org.apache.hc.core5.http.NoHttpResponseException;
 import org.apache.hc.core5.http.io.entity.AbstractHttpEntity;
 import org.apache.hc.core5.http.io.entity.EntityUtils;
 import org.apache.hc.core5.io.CloseMode;
@@ -51,6 +59,8 @@ public final class Bucket implements AutoCloseable {
   private static final Duration UPLOAD_STALL = Duration.ofSeconds(30);
   private static final Backoff RETRIES =
       new Backoff(Duration.ofSeconds(10), Duration.ofMinutes(10));
+  private static final Backoff PUT_RETRIES = Backoff.ofMillis(100, 2000);
+  private static final int PUT_ATTEMPTS = 6;
   private static final int CONNECTIONS = 64;
   private static final int BUFFER_BYTES = 128 << 10;
 
@@ -60,18 +70,35 @@ public final class Bucket implements AutoCloseable {
   /** A host without a route must not wait for it in each call. */
   private record Failure(String why, int count, Deadline retry) {}
 
+  /** The bytes have to take another way. The message says why. */
+  public static final class UnusableException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    public UnusableException(String why) {
+      super(why);
+    }
+
+    public UnusableException(String why, Throwable cause) {
+      super(why, cause);
+    }
+  }
+
+  public final BucketFallbacks uploads = new BucketFallbacks();
+  public final BucketFallbacks downloads = new BucketFallbacks();
+
   private final ScheduledExecutorService timer;
-  private final Supplier<CloseableHttpClient> client = Suppliers.memoize(Bucket::newClient);
+  private final Supplier<CloseableHttpClient> client;
   private volatile boolean offered;
   private volatile boolean used;
   private volatile @Nullable Failure failure;
 
-  public Bucket(ScheduledExecutorService timer) {
+  public Bucket(ScheduledExecutorService timer, Map<String, String> environment) {
     this.timer = timer;
+    this.client = Suppliers.memoize(() -> newClient(environment));
   }
 
-  private static CloseableHttpClient newClient() {
-    return HttpClients.createMinimal(
+  private static CloseableHttpClient newClient(Map<String, String> environment) {
+    var connections =
         PoolingHttpClientConnectionManagerBuilder.create()
             .setMaxConnTotal(CONNECTIONS)
             .setMaxConnPerRoute(CONNECTIONS)
@@ -81,7 +108,10 @@ public final class Bucket implements AutoCloseable {
                     .setSocketTimeout(READ_TIMEOUT)
                     .setValidateAfterInactivity(Timeout.ofSeconds(1))
                     .build())
-            .build());
+            .build();
+    return BucketProxy.of(environment)
+        .map(proxy -> proxy.client().setConnectionManager(connections).build())
+        .orElseGet(() -> HttpClients.createMinimal(connections));
   }
 
   /** Notes whether the nodes sign requests. */
@@ -94,18 +124,51 @@ public final class Bucket implements AutoCloseable {
     return offered && (last == null || last.retry().isExpired());
   }
 
-  /** For `host list`. */
-  public Optional<String> warning() {
-    return Optional.ofNullable(failure)
-        .filter(any -> offered)
-        .map(
-            last ->
-                "packs go through the nodes, because this host cannot use the bucket: "
-                    + last.why());
+  public boolean isOffered() {
+    return offered;
   }
 
-  /** Ends early if the current context is cancelled. */
-  public void put(SignedRequest signed, Path file) throws IOException {
+  public void requireUsable() throws UnusableException {
+    if (!isUsable()) {
+      throw new UnusableException(problem().orElse("the nodes do not offer it"));
+    }
+  }
+
+  /** Why the bucket is avoided, if it is. */
+  public Optional<String> problem() {
+    return Optional.ofNullable(failure).map(Failure::why);
+  }
+
+  /** For `host list`. */
+  public Optional<String> warning() {
+    return problem()
+        .or(uploads::reason)
+        .or(downloads::reason)
+        .filter(any -> offered)
+        .map(why -> "packs go through the nodes, because this host cannot use the bucket: " + why);
+  }
+
+  /**
+   * Tries again if the store is busy or the connection breaks. Ends early if the current context is
+   * cancelled.
+   *
+   * @param signed gives the latest signature
+   */
+  public void put(Supplier<SignedRequest> signed, Path file) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        putOnce(signed.get(), file);
+        return;
+      } catch (IOException e) {
+        if (attempt == PUT_ATTEMPTS || !isTransient(e) || !Answers.isAwaited()) {
+          throw failed(e);
+        }
+        Await.opens(new CountDownLatch(1), PUT_RETRIES.pause(attempt - 1));
+      }
+    }
+  }
+
+  private void putOnce(SignedRequest signed, Path file) throws IOException {
     HttpUriRequestBase request = request(signed);
     request.setConfig(RequestConfig.custom().setResponseTimeout(Timeout.of(UPLOAD_STALL)).build());
     AtomicBoolean moved = new AtomicBoolean();
@@ -170,7 +233,12 @@ public final class Bucket implements AutoCloseable {
       throws IOException {
     HttpUriRequestBase request = request(signed);
     request.setHeader("Range", "bytes=" + offset + "-" + (offset + length - 1));
-    InputStream in = send(request).getEntity().getContent();
+    InputStream in;
+    try {
+      in = send(request).getEntity().getContent();
+    } catch (IOException e) {
+      throw failed(e);
+    }
     byte[] buffer = new byte[(int) Math.min(length, BUFFER_BYTES)];
     return new ReadableByteChannel() {
       private long left = length;
@@ -208,34 +276,47 @@ public final class Bucket implements AutoCloseable {
 
   private ClassicHttpResponse send(HttpUriRequestBase request) throws IOException {
     used = true;
-    ClassicHttpResponse response;
-    try {
-      response =
-          client
-              .get()
-              .executeOpen(
-                  new HttpHost(request.getScheme(), request.getAuthority()), request, null);
-    } catch (IOException e) {
-      if (Answers.isAwaited() && !Thread.currentThread().isInterrupted()) {
-        avoid(
-            Throwables.getCausalChain(e).stream().anyMatch(CertificateException.class::isInstance)
-                ? "its certificate is not trusted; for your own authority, give the agent ASSETMANAGERD_JAVA_OPTS=-Djavax.net.ssl.trustStore=FILE"
-                : "it does not answer, or cannot be reached (" + e.getMessage() + ")");
-      }
-      throw e;
-    }
+    ClassicHttpResponse response =
+        client
+            .get()
+            .executeOpen(new HttpHost(request.getScheme(), request.getAuthority()), request, null);
     int status = response.getCode();
     if (status < 300) {
       failure = null;
       return response;
     }
     request.abort();
-    String why = "it has answered with HTTP status " + status;
-    // A missing blob or a busy store says nothing about the next request.
-    if (status != 404 && status < 500) {
+    throw new HttpResponseException(status, "");
+  }
+
+  private static boolean isTransient(IOException e) {
+    if (e instanceof HttpResponseException answer) {
+      return answer.getStatusCode() >= 500 || answer.getStatusCode() == 429;
+    }
+    boolean unreachable = e instanceof ConnectException || e instanceof NoRouteToHostException;
+    return !unreachable
+        && (e instanceof NoHttpResponseException
+            || Throwables.getRootCause(e) instanceof SocketException);
+  }
+
+  /** Describes a failure, and avoids the bucket if the next request would fail too. */
+  private UnusableException failed(IOException e) {
+    String why;
+    boolean lasting = Answers.isAwaited() && !Thread.currentThread().isInterrupted();
+    if (e instanceof HttpResponseException answer) {
+      why = "it has answered with HTTP status " + answer.getStatusCode();
+      lasting = answer.getStatusCode() != 404 && !isTransient(e);
+    } else if (Throwables.getCausalChain(e).stream()
+        .anyMatch(CertificateException.class::isInstance)) {
+      why =
+          "its certificate is not trusted; for your own authority, give the agent ASSETMANAGERD_JAVA_OPTS=-Djavax.net.ssl.trustStore=FILE";
+    } else {
+      why = "it does not answer, or cannot be reached (" + e.getMessage() + ")";
+    }
+    if (lasting) {
       avoid(why);
     }
-    throw new IOException("the bucket cannot be used: " + why);
+    return new UnusableException(why, e);
   }
 
   private synchronized void avoid(String why) {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.image;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.cache.CacheLoader;
 import com.google.common.cache.LoadingCache;
+import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
@@ -39,7 +40,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -113,15 +116,28 @@ public final class BlobSources implements AutoCloseable {
    */
   public List<BlobSource> of(Asset asset, BooleanSupplier urgent) {
     List<BlobSource> sources = new ArrayList<>();
-    if (cluster.bucket().isUsable()
-        && Sha256.isUniqueLocation(asset.getLocation())
-        && cluster.nodes().outage().isEmpty()) {
+    Bucket bucket = cluster.bucket();
+    boolean direct =
+        bucket.isOffered()
+            && Sha256.isUniqueLocation(asset.getLocation())
+            && cluster.nodes().outage().isEmpty();
+    if (direct && bucket.isUsable()) {
       sources.add(new BucketSource(cluster, asset));
     }
+    // The other sources look for peers only when their turn has come.
+    AtomicBoolean uncounted = new AtomicBoolean(direct);
+    Function<Boolean, List<String>> search =
+        withPeers -> {
+          if (uncounted.getAndSet(false)) {
+            bucket.downloads.fellBack(
+                bucket.problem().orElse("a download has failed, or has brought wrong bytes"));
+          }
+          return withPeers ? peersOf(asset) : List.of();
+        };
     if (askPeers) {
-      sources.add(new SwarmSource("swarm", this, asset, urgent, () -> peersOf(asset)));
+      sources.add(new SwarmSource("swarm", this, asset, urgent, () -> search.apply(true)));
     }
-    sources.add(new SwarmSource("node", this, asset, urgent, List::of));
+    sources.add(new SwarmSource("node", this, asset, urgent, () -> search.apply(false)));
     return sources;
   }
 

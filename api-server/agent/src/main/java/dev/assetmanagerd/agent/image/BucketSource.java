@@ -42,7 +42,9 @@ final class BucketSource implements BlobSource {
   @Override
   public ReadableByteChannel open(long offset, long length) throws IOException {
     try {
-      return cluster.bucket().get(signed.get(), offset, length);
+      ReadableByteChannel bytes = cluster.bucket().get(signed.get(), offset, length);
+      cluster.bucket().downloads.succeeded();
+      return bytes;
     } catch (StatusRuntimeException e) {
       throw new IOException(e.getMessage(), e);
     }

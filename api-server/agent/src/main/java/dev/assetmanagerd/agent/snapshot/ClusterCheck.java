@@ -45,12 +45,11 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
 
   @Override
   public Variant checkPacks(Publication entry, PendingFiles files) throws IOException {
-    try (UploadAttempt upload = new UploadAttempt(assets, journal, entry, files)) {
-      upload.askCluster();
-      Variant packs = upload.newPlan();
-      var unused = check(entry, packs);
-      return packs;
-    }
+    UploadAttempt upload = new UploadAttempt(assets, journal, entry, files);
+    upload.askCluster();
+    Variant packs = upload.newPlan();
+    var unused = check(entry, packs);
+    return packs;
   }
 
   /** The files as they will be uploaded, with estimates for the sizes of their packs. */

@@ -1,8 +1,15 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
 import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SignSnapshotRequest;
@@ -12,46 +19,123 @@ import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Channel;
+import io.grpc.Context;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
 
-/**
- * Puts the packs of a snapshot straight into the bucket. For one thread.
- *
- * @param node passes on who has published the snapshot
- */
-record BucketUpload(Bucket bucket, Channel node, PendingFiles files) {
-  private static final Logger log = LoggerFactory.getLogger(BucketUpload.class);
+/** Puts the packs of a save straight into the bucket, several at a time. For one caller. */
+final class BucketUpload implements AutoCloseable {
+  private static final int PARALLEL_PACKS = 4;
+
+  /** Registers the save whose packs are in the bucket. */
+  interface Registration {
+    Asset register(StoredPacks packs) throws IOException;
+  }
+
+  private final Bucket bucket;
+  private final Channel node;
+  private final PendingFiles files;
+  private final List<String> names;
+  private final ExecutorService threads = Threads.pool("pack-upload-%d", PARALLEL_PACKS);
+  private final Context.CancellableContext transfers = Context.current().withCancellation();
+  private volatile SignSnapshotResponse signed = SignSnapshotResponse.getDefaultInstance();
 
   /**
-   * Returns nothing if the packs must go through a node. That upload reports what is wrong, if
-   * anything is.
-   *
-   * @param names of the new files, in the order of the manifest
+   * @param node passes on who has made the save
+   * @param names of the new packs, in the order of the manifest
    */
-  Optional<StoredPacks> send(CreateSetRequest set, List<String> names) {
-    try {
-      SignSnapshotRequest.Builder request = SignSnapshotRequest.newBuilder().setSet(set);
-      for (String name : names) {
-        request.addChecksums(sha256(name));
-      }
-      SignSnapshotResponse signed =
-          SetServiceGrpc.newBlockingStub(node).signSnapshot(request.build());
-      if (signed.getPutsCount() != names.size()) {
-        return Optional.empty();
-      }
-      for (int i = 0; i < names.size(); i++) {
-        bucket.put(signed.getPuts(i), files.path(names.get(i), Form.PACK));
-      }
-      return Optional.of(signed.getStored());
-    } catch (IOException | StatusRuntimeException e) {
-      log.debug("snapshot {} goes through a node: {}", set.getId(), e.toString());
-      return Optional.empty();
+  BucketUpload(Bucket bucket, Channel node, PendingFiles files, List<String> names) {
+    this.bucket = bucket;
+    this.node = node;
+    this.files = files;
+    this.names = names;
+  }
+
+  /**
+   * Blocks until the set is durable.
+   *
+   * @param resuming whether an earlier attempt may have stored some of the packs
+   * @throws Bucket.UnusableException if the packs must go through a node
+   */
+  Asset send(CreateSetRequest set, boolean resuming, Registration registration) throws IOException {
+    bucket.requireUsable();
+    SignSnapshotRequest.Builder request = SignSnapshotRequest.newBuilder().setSet(set);
+    for (Future<String> checksum :
+        names.stream().map(name -> threads.submit(() -> sha256(name))).toList()) {
+      request.addChecksums(Await.result(checksum, Await.FOREVER, Await::asIoOrThrow));
     }
+    // Packs are missing after the first round if their reservations have lapsed meanwhile.
+    for (int round = 0; round < 2; round++) {
+      try {
+        return registration.register(store(request.setResuming(resuming || round > 0).build()));
+      } catch (StatusRuntimeException e) {
+        if (ErrorReason.of(e) != ErrorReason.CHECKSUM_MISMATCH) {
+          throw e;
+        }
+      }
+    }
+    throw new Bucket.UnusableException("the node does not find the packs that were put there");
+  }
+
+  private StoredPacks store(SignSnapshotRequest request) throws IOException {
+    try {
+      sign(request);
+      putMissing(request.toBuilder().clearResuming().build());
+      return signed.getStored();
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.ALREADY_EXISTS) {
+        // An earlier attempt may have succeeded unnoticed. The same registration finds its set.
+        return StoredPacks.newBuilder().addAllChecksums(request.getChecksumsList()).build();
+      }
+      if (CallFailure.of(e).isNodeFailure() || CallFailure.of(e).isOverload()) {
+        throw e; // the next attempt resumes at another node
+      }
+      throw new Bucket.UnusableException(
+          "the node has refused to sign the requests (" + e.getStatus().getCode() + ")", e);
+    }
+  }
+
+  private void sign(SignSnapshotRequest request) throws IOException {
+    SignSnapshotResponse response = SetServiceGrpc.newBlockingStub(node).signSnapshot(request);
+    if (response.getPutsCount() != names.size()) {
+      throw new Bucket.UnusableException(
+          "the node signs no upload; that needs format level 8, a store that checks SHA-256, and packs of at most 5 GiB");
+    }
+    signed = response;
+  }
+
+  /** Signatures and reservations last minutes, so a long upload renews them. */
+  private void putMissing(SignSnapshotRequest renewal) throws IOException {
+    List<ListenableFuture<Integer>> puts = new ArrayList<>();
+    for (int i = 0; i < names.size(); i++) {
+      int index = i;
+      if (!signed.getPresentList().contains(index)) {
+        puts.add(
+            Futures.submit(
+                transfers.wrap(
+                    () -> {
+                      bucket.put(
+                          () -> signed.getPuts(index), files.path(names.get(index), Form.PACK));
+                      return index;
+                    }),
+                threads));
+      }
+    }
+    Future<List<Integer>> all = Futures.allAsList(puts);
+    Duration interval =
+        signed.getRenewMillis() > 0 ? Duration.ofMillis(signed.getRenewMillis()) : Await.FOREVER;
+    while (Await.failure(all, interval).orElse(null) instanceof TimeoutException) {
+      sign(renewal);
+    }
+    var unused = Await.result(all, Await.FOREVER, Await::asIoOrThrow);
   }
 
   /**
@@ -64,8 +148,19 @@ record BucketUpload(Bucket bucket, Channel node, PendingFiles files) {
     if (!files
         .checksum(name, Form.PACK)
         .equals(Optional.of(PendingFiles.checksumOf(crc.finish())))) {
-      throw new IOException("the pack of " + name + " is damaged");
+      throw damaged(name);
     }
     return digests.finish().sha256();
+  }
+
+  static IOException damaged(String name) {
+    return new IOException("the pack of " + name + " is damaged, and is written again");
+  }
+
+  /** Ends the transfers that a failure has left running. */
+  @Override
+  public void close() {
+    transfers.close();
+    threads.shutdownNow();
   }
 }

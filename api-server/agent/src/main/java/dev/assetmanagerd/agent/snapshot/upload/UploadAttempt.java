@@ -1,11 +1,8 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
-import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.EarlyPack;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
@@ -25,43 +22,26 @@ import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetUpload;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
-import dev.assetmanagerd.set.v1.StoredPacks;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseCrc;
-import dev.assetmanagerd.storage.index.ByteCounts;
-import io.grpc.CallOptions;
-import io.grpc.Channel;
-import io.grpc.ClientCall;
-import io.grpc.ClientInterceptors;
 import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -71,10 +51,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** One attempt to make a pending snapshot durable. For one thread. */
-public final class UploadAttempt implements AutoCloseable {
+public final class UploadAttempt {
   private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
-  private static final Duration TIMEOUT = Duration.ofHours(24);
-  private static final Duration SIGN_TIMEOUT = Duration.ofSeconds(15);
+
   private static final int IDS_PER_CALL = 100;
 
   private final ClusterAssets assets;
@@ -82,7 +61,6 @@ public final class UploadAttempt implements AutoCloseable {
   private final Publication entry;
   private final PendingFiles files;
   private final KnownSet parent;
-  private final List<LocalBlob> held = new ArrayList<>();
 
   /** What the cluster has under the ids that the snapshot or its parent name. */
   private final Map<String, Asset> existing = new HashMap<>();
@@ -124,12 +102,6 @@ public final class UploadAttempt implements AutoCloseable {
 
   private PendingFile file(String name) {
     return new PendingFile(journal, entry, files, name);
-  }
-
-  private Path plain(String name) throws IOException {
-    LocalBlob plain = file(name).hold();
-    held.add(plain);
-    return plain.path();
   }
 
   /**
@@ -249,46 +221,11 @@ public final class UploadAttempt implements AutoCloseable {
                             && hasMembers(SetFile.newBuilder().setPack(base).build())));
   }
 
-  private void recheckPack(String name) throws IOException {
-    if (!files.isIntact(name, Form.PACK)) {
-      throw new IOException("the pack of " + name + " is damaged, and is written again");
-    }
-  }
-
   /** Blocks until the set is durable. */
   Asset send(Variant plan, ClaimCheck claims) throws IOException {
-    Map<String, SetUpload.NewFile> sent = new LinkedHashMap<>();
-    for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
-      String name = file.getName();
-      sent.put(
-          name,
-          file.hasPack()
-              ? new SetUpload.NewFile(files.path(name, Form.PACK), "", pack -> recheckPack(name))
-              : new SetUpload.NewFile(
-                  plain(name),
-                  KnownSets.file(parent, name)
-                      .filter(old -> !old.hasPack())
-                      .map(SetFile::getAssetId)
-                      .orElse(""),
-                  file(name)::recheck));
-    }
-    CreateSetRequest request = request(journal, entry, plan);
-    Metadata headers =
-        LeaseQueue.headers(entry.getHeadersMap(), Manifests.checksum(request.toByteString()));
-    SetUpload upload =
-        new SetUpload(
-            SetServiceGrpc.getUploadSnapshotMethod(),
-            request,
-            List.copyOf(sent.values()),
-            new ByteCounts());
-    try {
-      Optional<Asset> direct =
-          isPacked(entry)
-              ? viaBucket(upload, request, List.copyOf(sent.keySet()), headers)
-              : Optional.empty();
-      Asset set =
-          direct.isPresent() ? direct.get() : upload.send(channel(headers, TIMEOUT), ByteSink.NONE);
-      sent.forEach((name, file) -> sparseDigests.put(name, upload.sparseDigest(file.path())));
+    try (SaveSender sender = new SaveSender(assets.cluster(), node, journal, entry, files, plan)) {
+      Asset set = sender.send();
+      sparseDigests.putAll(sender.sparseDigests());
       return set;
     } catch (StatusRuntimeException e) {
       if (CallFailure.of(e).isNodeFailure()
@@ -336,50 +273,6 @@ public final class UploadAttempt implements AutoCloseable {
         .map(KnownAsset::getAsset)
         .filter(set -> set.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .findAny();
-  }
-
-  private Optional<Asset> viaBucket(
-      SetUpload upload, CreateSetRequest request, List<String> names, Metadata headers)
-      throws IOException {
-    Bucket bucket = assets.cluster().bucket();
-    if (names.isEmpty() || !bucket.isUsable()) {
-      return Optional.empty();
-    }
-    Metadata withoutKey = new Metadata();
-    withoutKey.merge(headers);
-    withoutKey.discardAll(CallHeaders.IDEMPOTENCY_KEY);
-    Optional<StoredPacks> stored =
-        new BucketUpload(bucket, channel(withoutKey, SIGN_TIMEOUT), files).send(request, names);
-    try {
-      return stored.isEmpty()
-          ? Optional.empty()
-          : Optional.of(upload.register(channel(headers, TIMEOUT), stored.get()));
-    } catch (StatusRuntimeException e) {
-      if (ErrorReason.of(e) != ErrorReason.CHECKSUM_MISMATCH) {
-        throw e;
-      }
-      return Optional.empty();
-    }
-  }
-
-  private Channel channel(Metadata headers, Duration timeout) {
-    Channel plain =
-        new Channel() {
-          @Override
-          public <Q, S> ClientCall<Q, S> newCall(
-              MethodDescriptor<Q, S> method, CallOptions options) {
-            return assets
-                .cluster()
-                .nodes()
-                .newCall(node, method, options.withDeadline(Deadlines.after(timeout)));
-          }
-
-          @Override
-          public String authority() {
-            return node;
-          }
-        };
-    return ClientInterceptors.intercept(plain, MetadataUtils.newAttachHeadersInterceptor(headers));
   }
 
   /**
@@ -458,10 +351,5 @@ public final class UploadAttempt implements AutoCloseable {
             known.isPresent() ? known.get().getSparseCrc() : SparseCrc.of(file),
             true)
         .close();
-  }
-
-  @Override
-  public void close() {
-    held.forEach(LocalBlob::close);
   }
 }

@@ -154,8 +154,9 @@ public final class UploadQueue implements AutoCloseable {
 
   private Asset upload(UploadJob job, ClaimCheck claims) throws IOException {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
-    try (UploadAttempt upload =
-        new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow())) {
+    UploadAttempt upload =
+        new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow());
+    try {
 
       Optional<String> lost = new Lineage(journal).lost(entry);
       if (lost.isPresent()) {
