@@ -72,10 +72,12 @@ final class TourTest {
 
   /**
    * Replaces the project's launcher, which would first build the program, and would use the
-   * developer's .dev/.
+   * developer's .dev/. With {@code -Dtour.launcher=PATH}, the tours run an unpacked release.
    */
   private void launcher() throws IOException {
-    String command = "'" + String.join("' '", ProductProgram.command(List.of())) + "'";
+    String release = System.getProperty("tour.launcher");
+    List<String> words = release == null ? ProductProgram.command(List.of()) : List.of(release);
+    String command = "'" + String.join("' '", words) + "'";
     Path launcher = work.resolve("assetmanagerd");
     Files.writeString(launcher, "#!/bin/sh\nexec " + command + " \"$@\"\n");
     assertThat(launcher.toFile().setExecutable(true)).isTrue();
