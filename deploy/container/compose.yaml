@@ -39,9 +39,19 @@ services:
     volumes: [n3:/var/lib/assetmanagerd]
   s3:
     image: ${S3_IMAGE:-ghcr.io/versity/versitygw:v1.8.0}
-    # Each directory in /data is a bucket.
-    entrypoint: [sh, -c, "mkdir -p /data/assets && exec versitygw --quiet --port :9000 posix /data"]
-    environment: {ROOT_ACCESS_KEY: assetmanagerd, ROOT_SECRET_KEY: only-for-trials}
+    # Each directory in /data is a bucket. S3_IMAGE may also name an image of MinIO.
+    entrypoint:
+      - sh
+      - -ec
+      - >-
+        mkdir -p /data/assets;
+        if command -v minio >/dev/null; then exec minio server --quiet /data; fi;
+        exec versitygw --quiet --port :9000 posix /data
+    environment:
+      ROOT_ACCESS_KEY: assetmanagerd
+      ROOT_SECRET_KEY: only-for-trials
+      MINIO_ROOT_USER: assetmanagerd
+      MINIO_ROOT_PASSWORD: only-for-trials
     restart: unless-stopped
     volumes: [s3:/data]
 

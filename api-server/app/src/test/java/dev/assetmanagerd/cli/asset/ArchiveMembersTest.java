@@ -66,9 +66,7 @@ class ArchiveMembersTest {
       delimiter = '|',
       value = {
         "cp wanted boot/system.img; cp other data.img; tar -cf in boot data.img | 2 disks",
-        "echo 070701 >pxe-initrd.img; tar -cf in pxe-initrd.img wanted | --disk wanted",
-        "(echo 070701; seq 99999) >initrd.img; tar -cf in initrd.img wanted | --disk wanted",
-        "echo 070701 >pxe.img; mkdir -p r/bin; touch r/bin/sh; tar -cf in pxe.img r | tar -C ./r/",
+        "mkdir -p r/{bin,boot}; touch r/bin/sh; echo 070701 >r/boot/initramfs.img; tar -cf in r | tar -C ./r/",
         "cp README boot/initramfs-6.img; tar -cf in boot README | no file that is named like a disk",
         "mkdir -p r/etc; touch r/etc/passwd; image r/app:1 other; tar -cf in r | a root file system must",
         "mkdir -p r/bin; ln -s dash r/bin/sh; cp other r/d.img; tar -cf in r README | a root file system must"
@@ -119,11 +117,20 @@ class ArchiveMembersTest {
     assertThat(importWanted("", "", "")).isEmpty();
   }
 
-  @Test
-  void anInitrdMayBeSmallerThanItsKernel() throws Exception {
-    make("echo 070701 | tee wanted >initrd.img; seq 99 >vmlinuz; tar -cf in initrd.img vmlinuz");
+  @ParameterizedTest
+  @CsvSource({"boot/initramfs-6.img, README", "initrd.img, manifest.json"})
+  void theOnlyInitrdIsFound(String initrd, String beside) throws Exception {
+    make("echo 070701 | tee wanted >%1$s; touch %2$s; tar -cf in %1$s %2$s".formatted(initrd, beside));
 
-    assertThat(importWanted("", "", "")).singleElement().asString().contains("--disk vmlinuz");
+    assertThat(importWanted("", "", "")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"seq 99 >x, --disk x", "cp other x, --disk x", "mkdir -p x/bin; touch x/bin/sh, tar -C ./x/", "image x:1 README, an OCI directory"})
+  void anInitrdBesideAKernelOrAnImageIsTakenWithAWarning(String making, String words) throws Exception {
+    make(making + "; echo 070701 | tee wanted >initrd.img; tar -cf in initrd.img x");
+
+    assertThat(importWanted("", "", "")).singleElement().asString().contains(words);
   }
 
   @Test

@@ -77,6 +77,14 @@ record ArchiveContents(Archive archive) {
         .toList();
   }
 
+  /** Returns the disks or, if there are none, the only kernel or initrd that is named like one. */
+  private List<String> candidates() {
+    List<String> disks = disks();
+    return disks.isEmpty()
+        ? onlyFileWithDiskSuffix().filter(name -> isBootFile(ImageContent.of(head(file(name))).type())).stream().toList()
+        : disks;
+  }
+
   /**
    * Appliances have a manifest.json too, so an archive with a disk is not a container image. Nor is
    * a root file system that has one among its files.
@@ -90,7 +98,7 @@ record ArchiveContents(Archive archive) {
             .distinct()
             .sorted()
             .toList();
-    if (directories.isEmpty() || !disks().isEmpty()) {
+    if (directories.isEmpty() || !candidates().isEmpty()) {
       return Optional.empty();
     }
     if (directories.size() > 1 && !directories.contains("")) {
@@ -118,14 +126,14 @@ record ArchiveContents(Archive archive) {
     }
     Optional<String> root = root();
     List<String> disks =
-        disks().stream().filter(name -> root.filter(name::startsWith).isEmpty()).toList();
+        candidates().stream().filter(name -> root.filter(name::startsWith).isEmpty()).toList();
     if (disks.isEmpty() && root.isPresent()) {
       throw ImportedFile.refused(
           "a root file system must be at the top of a tar archive; unpack this one as root (a tar archive with `--numeric-owner --xattrs-include='*'`), and run "
               + packingCommand("./" + root.get()));
     }
     if (disks.isEmpty()) {
-      // An initrd with a checksum file, for example.
+      // Its content is not recognized, but the user may have given its type.
       disks = onlyFileWithDiskSuffix().filter(name -> !name.contains("boot/")).stream().toList();
     }
     if (disks.size() != 1) {
@@ -139,13 +147,8 @@ record ArchiveContents(Archive archive) {
     String disk = disks.get(0);
     Optional<String> other = otherImageThan(disk, root);
     if (other.isPresent()) {
-      String doubt =
-          "%s is named like a disk, but the archive also has %s. Otherwise add %s"
-              .formatted(Choices.quoted(disk), other.get(), Choices.of("--disk", disks));
-      if (isBootFile(ImageContent.of(head(file(disk))).type())) {
-        throw ImportedFile.refused(doubt);
-      }
-      warnings.accept(doubt);
+      warnings.accept("importing %s, but the archive also has %s. To confirm this choice, add %s"
+              .formatted(Choices.quoted(disk), other.get(), Choices.of("--disk", disks)));
       return disk;
     }
     String largest = largestOf(Iterables.concat(disks, names()));
