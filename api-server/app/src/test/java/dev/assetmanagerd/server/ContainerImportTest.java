@@ -177,6 +177,7 @@ class ContainerImportTest extends ImportFixture {
         mkdir packed && head -c 99999 /dev/urandom >noise && tar -czf packed/layer noise && cd packed
         jq -n '{rootfs: {diff_ids: ["sha256:" + $id[:64]]}}' --arg id "$(zcat <layer | sha256sum)" >config
         jq -n '[{Config: "config", Layers: ["layer"]}]' >manifest.json
+        echo 'data after the gzip stream is harmless' >>layer
         """);
     run(0, importing("packed"));
 

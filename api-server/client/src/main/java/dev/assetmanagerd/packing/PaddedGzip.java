@@ -34,9 +34,18 @@ final class PaddedGzip extends InputStream {
     int bytes;
     while ((bytes = member.read(target, offset, length)) < 0 && skipZeros()) {
       member.close();
+      checkMagic();
       member = new GzipCompressorInputStream(CloseShieldInputStream.wrap(packed));
     }
     return bytes;
+  }
+
+  private void checkMagic() throws IOException {
+    packed.mark(2);
+    if (packed.read() != 0x1f || packed.read() != 0x8b) {
+      throw new TrailingDataException();
+    }
+    packed.reset();
   }
 
   /** Returns whether anything follows them. */

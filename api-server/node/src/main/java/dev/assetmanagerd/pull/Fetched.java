@@ -5,6 +5,7 @@ import com.google.common.hash.Hashing;
 import com.google.common.io.ByteStreams;
 import dev.assetmanagerd.oci.SourceErrors;
 import dev.assetmanagerd.packing.Decompression;
+import dev.assetmanagerd.packing.TrailingDataException;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,12 +18,15 @@ import org.jspecify.annotations.Nullable;
  * of the API, so that readers do not take them for their own. For one thread.
  */
 final class Fetched extends ProxyInputStream {
+  private static final int MAX_PADDING_BYTES = 1 << 20;
+
   private final String name;
   private final String checksum;
   private final long sizeBytes;
   private final Meter meter;
   private final Hasher digest;
   private long position;
+  private boolean archiveEnded;
   private @Nullable String found;
 
   /**
@@ -101,12 +105,21 @@ final class Fetched extends ProxyInputStream {
 
         @Override
         protected void handleIOException(IOException e) throws IOException {
-          throw damaged(e);
+ if (!(archiveEnded && e instanceof TrailingDataException)) { throw damaged(e); }
         }
       };
     } catch (IOException e) {
       throw damaged(e);
     }
+  }
+
+  /**
+   * Reads past the end of the tar archive in {@link #unpacked}, so that the checksum of its
+   * compression is verified. Data after a gzip stream cannot affect the archive, and is ignored.
+   */
+  void verifyAfterArchive(InputStream unpacked) throws IOException {
+    archiveEnded = true;
+    ByteStreams.exhaust(ByteStreams.limit(unpacked, MAX_PADDING_BYTES));
   }
 
   private StatusRuntimeException damaged(IOException failure) throws IOException {

@@ -43,8 +43,6 @@ import org.slf4j.LoggerFactory;
 
 /** Turns one container image into an ext4 file system. Use it once; it blocks. */
 final class ImageBuild {
-  private static final int MAX_PADDING_BYTES = 1 << 20;
-
   private static final Logger log = LoggerFactory.getLogger(ImageBuild.class);
 
   /** Raise it whenever the same image and options give other bytes. */
@@ -218,14 +216,13 @@ final class ImageBuild {
     for (int i = 0; i < blobs.size(); i++) {
       String part = "layer %d of %d".formatted(i + 1, blobs.size());
       meter.begin("fetching " + part);
-      add(
-          part,
-          registry.open(blobs.get(i), meter),
+      Fetched layer = registry.open(blobs.get(i), meter);
+ add(part, layer,
           tar -> {
             layers.addLayer(tar);
             if (registry instanceof ImageArchive) {
               // In Docker's format, a compressed layer has no digest, only the checksum at its end.
-              ByteStreams.exhaust(ByteStreams.limit(tar, MAX_PADDING_BYTES));
+              layer.verifyAfterArchive(tar);
             }
           });
     }
