@@ -2,6 +2,7 @@ package dev.assetmanagerd.raft;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.raft.data.DataDirectory;
@@ -247,11 +248,7 @@ final class RaftEngine {
   private static void outliveLease(Duration electionTimeoutMin) throws IOException {
     long wait = electionTimeoutMin.toMillis() - ManagementFactory.getRuntimeMXBean().getUptime();
     if (wait > 0) {
-      try {
-        TimeUnit.MILLISECONDS.sleep(wait);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        throw new IOException("interrupted while starting", e);
+      if (!Await.pause(Duration.ofMillis(wait))) {throw new IOException("interrupted while starting");
       }
     }
   }

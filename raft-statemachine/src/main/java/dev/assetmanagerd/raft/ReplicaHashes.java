@@ -1,15 +1,16 @@
 package dev.assetmanagerd.raft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.registry.RegistrySnapshot;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryException;
+import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -170,7 +171,7 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
         throw new CancellationException(
             "another check has started, or the registry is being closed");
       }
-      LockSupport.parkNanos(System.nanoTime() - resumedNanos);
+      Await.pause(Duration.ofNanos(System.nanoTime() - resumedNanos));
       resumedNanos = System.nanoTime();
     }
   }

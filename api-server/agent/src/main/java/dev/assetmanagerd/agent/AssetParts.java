@@ -70,7 +70,7 @@ final class AssetParts {
     files.onSuspect(healer::suspect);
     with.repeat("agent-heal", HEAL_INTERVAL, healer::healKnown);
 
-    RecentAnswers recent = new RecentAnswers(settings.readMaxAge(), cluster.timer());
+    RecentAnswers recent = new RecentAnswers(settings.readMaxAge(), cluster.timer(), with.clock());
     lookup = new ClusterAssets(cluster, catalog, offline, recent, healer);
     secrets = new HostSecrets(catalog, settings.confinesVms());
     leaseQueue =

@@ -5,6 +5,7 @@ import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.linecorp.armeria.common.logging.RequestLogProperty;
 import com.linecorp.armeria.server.ServerBuilder;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import io.grpc.Deadline;
 import io.netty.channel.Channel;
@@ -14,7 +15,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -78,7 +78,7 @@ final class KeptConnections {
           connection.eventLoop().execute(() -> closeIfIdle(connection));
         }
       }
-      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+      Await.pause(POLL_INTERVAL);
     }
     return false;
   }

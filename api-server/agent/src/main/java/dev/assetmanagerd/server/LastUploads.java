@@ -1,6 +1,6 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import io.grpc.Deadline;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ record LastUploads(Duration limit, Optional<Path> runtimeDirectory) {
           log.info("uploading the pending snapshots for up to {} s", limit.toSeconds());
           for (Deadline end = Deadlines.after(limit);
               uploading.getAsBoolean() && !end.isExpired(); ) {
-            Uninterruptibles.sleepUninterruptibly(POLL);
+            Await.pauseUninterruptibly(POLL);
           }
         }
       }

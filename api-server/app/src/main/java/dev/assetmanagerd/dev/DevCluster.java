@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -105,7 +104,7 @@ final class DevCluster implements AutoCloseable {
       if (waiting.isEmpty() || hopeless || nanoClock.getAsLong() > deadline) {
         return waiting;
       }
-      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
+      Await.pauseOrThrow(POLL_INTERVAL);
     }
   }
 
@@ -114,7 +113,7 @@ final class DevCluster implements AutoCloseable {
     long deadline = nanoClock.getAsLong() + LEVEL_TIMEOUT.toNanos();
     int level = processes.get(0).formatLevel(http);
     while (level <= FormatLevels.BASE && nanoClock.getAsLong() < deadline) {
-      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
+      Await.pauseOrThrow(POLL_INTERVAL);
       level = processes.get(0).formatLevel(http);
     }
     return level;

@@ -6,15 +6,17 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Maps;
+import com.tngtech.archunit.ArchConfiguration;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import java.nio.charset.Charset;
+import java.util.List;
 import java.util.Map;
-import java.util.Random;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,14 +25,23 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class BoundariesTest {
   private static final String ROOT = "dev.assetmanagerd.";
-  private static final JavaClasses PROGRAM =
-      new ClassFileImporter()
-          .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-          .withImportOption(location -> !location.contains("/s3server/")) // for tests, too
-          .withImportOption(location -> !location.contains("-tests.jar"))
-          .importPackages("dev.assetmanagerd");
+  private static final JavaClasses PROGRAM = ArchConfiguration.withThreadLocalScope(BoundariesTest::importProgram);
 
   private static final String[] HTTP = {"com.linecorp.armeria..", "java.net.http..", "io.netty.."};
+
+  private static final String SLEEP = ".*[.](Thread|TimeUnit|Uninterruptibles|LockSupport)[.](sleep.*|parkNanos|parkUntil)";
+  private static final String WALL_CLOCK = "java[.].*[.](currentTimeMillis|now|(Clock|InstantSource)[.](system|tick).*|Calendar[.]getInstance)";
+
+  /** Reading libraries and generated code is slow, so the rules know those classes only by name. */
+  private static JavaClasses importProgram(ArchConfiguration configuration) {
+    configuration.setResolveMissingDependenciesFromClassPath(false);
+    return new ClassFileImporter()
+        .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+        .withImportOption(location -> !location.contains("/s3server/")) // for tests, too
+        .withImportOption(location -> !location.contains("-tests.jar"))
+        .withImportOption(location -> !location.contains("/v1/"))
+        .importPackages("dev.assetmanagerd");
+  }
 
   @Test
   void allPartsAreLookedAt() {
@@ -54,7 +65,6 @@ class BoundariesTest {
     Map<String, Long> sizes =
         PROGRAM.stream()
             .filter(JavaClass::isTopLevelClass)
-            .filter(any -> !any.getPackageName().endsWith(".v1")) // generated
             .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
     assertThat(Maps.filterValues(sizes, size -> size > 60)).isEmpty();
   }
@@ -93,16 +103,7 @@ class BoundariesTest {
             .resideInAnyPackage(ROOT + "raft..", "org.apache.ratis..", "io.grpc..", "java.net..")
             .orShould()
             .dependOnClassesThat()
-            .areAssignableTo(java.time.Clock.class)
-            .orShould()
-            .dependOnClassesThat()
-            .areAssignableTo(java.time.Instant.class)
-            .orShould()
-            .dependOnClassesThat()
-            .areAssignableTo(Random.class)
-            .orShould()
-            .dependOnClassesThat()
-            .areAssignableTo(java.util.UUID.class)
+            .haveNameMatching("java[.].*(Clock|Instant|Random|UUID).*")
             .orShould()
             .callMethod(System.class, "nanoTime"));
   }
@@ -192,27 +193,27 @@ class BoundariesTest {
   }
 
   @Test
-  void nobodySleepsOrAsksTheWallClockOrChanceBehindTheCallersBack() {
-    check(
-        noClasses()
-            .should()
-            .callMethod(Thread.class, "sleep", long.class)
-            .orShould()
-            .callMethod(Thread.class, "sleep", long.class, int.class)
-            .orShould()
-            .callMethod(Math.class, "random")
-            .orShould()
-            .dependOnClassesThat()
-            .areAssignableTo(ThreadLocalRandom.class)
-            .orShould()
-            .callMethod(java.time.Instant.class, "now"));
-    check(
-        noClasses()
-            .that()
-            // The leader's stamps are where wall time comes from.
-            .doNotHaveFullyQualifiedName(ROOT + "raft.RaftEngine")
-            .should()
-            .callMethod(System.class, "currentTimeMillis"));
+  void onlyAwaitSleeps() {
+    assertThat(usersOf(SLEEP)).containsExactly("base.Await");
+  }
+
+  /** All other classes are given a clock, so that tests can replace it. */
+  @Test
+  void onlyCommandsStartupCodeAndListedClassesReadTheWallClock() {
+    assertThat(usersOf(WALL_CLOCK))
+        .filteredOn(name -> !name.matches("(cli|admin|doctor|server|setup)[.].*"))
+        .containsExactlyInAnyOrder(
+            // These only pass the clock to the parts that they create.
+            "raft.RaftEngine", "raft.RaftNode", "client.Credentials", "telemetry.Tracing",
+            // These compare it with file times, which come from the kernel's clock.
+            "storage.file.SparseFiles", "storage.place.ContentStamp", "host.prepare.CopiesAhead",
+            // These compare it with the dates in HTTP headers.
+            "http.AssetGet", "storage.http.Retries");
+  }
+
+  @Test
+  void nobodyUsesAGlobalRandomGenerator() {
+    assertThat(usersOf("java[.].*[.](Math[.]random|ThreadLocalRandom[.]current)")).isEmpty();
   }
 
   @Test
@@ -231,6 +232,17 @@ class BoundariesTest {
             .callConstructor(java.io.FileReader.class, String.class)
             .orShould()
             .callConstructor(java.io.FileWriter.class, String.class));
+  }
+
+  /** Returns the top-level classes that call these methods, or have a reference to one. */
+  private static List<String> usersOf(String methods) {
+    Predicate<String> wanted = Pattern.compile(methods).asMatchPredicate();
+    return PROGRAM.stream()
+        .flatMap(any -> any.getCodeUnitAccessesFromSelf().stream())
+        .filter(use -> wanted.test(use.getTargetOwner().getName() + "." + use.getName()))
+        .map(use -> use.getOriginOwner().getName().replace(ROOT, "").replaceFirst("[$].*", ""))
+        .distinct()
+        .toList();
   }
 
   private static void check(ArchRule rule) {

@@ -181,7 +181,7 @@ public final class NodeClient implements AutoCloseable {
    */
   public static void pause(Duration time, boolean outcomeUnknown) {
     try {
-      TimeUnit.NANOSECONDS.sleep(time.toNanos());
+      Await.pauseOrThrow(time);
     } catch (InterruptedException e) {
       throw CallFailedException.interrupted(outcomeUnknown);
     }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.backup;
 
 import com.google.common.util.concurrent.AtomicDouble;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.log.v1.Backup;
@@ -291,11 +292,7 @@ final class BackupMaker {
   }
 
   private static void pause() {
-    try {
-      TimeUnit.MILLISECONDS.sleep(COPY_PAUSE.toMillis());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw ApiErrors.unavailable("this node is stopping");
+    if (!Await.pause(COPY_PAUSE)) {throw ApiErrors.unavailable("this node is stopping");
     }
   }
 

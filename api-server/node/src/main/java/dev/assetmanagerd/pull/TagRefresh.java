@@ -52,11 +52,13 @@ public final class TagRefresh implements LeaderJob {
   private final RegistryAccess registry;
   private final Pulls pulls;
   private final Duration buildTimeout;
+  private final InstantSource clock;
   private final Deque<Asset> due = new ArrayDeque<>();
   private long nextRoundNanos = System.nanoTime();
   private String runningKey = "";
 
-  private TagRefresh(RegistryAccess registry, Pulls pulls, Duration buildTimeout) {
+  private TagRefresh(RegistryAccess registry, Pulls pulls, Duration buildTimeout, InstantSource clock) {
+ this.clock = clock;
     this.registry = registry;
     this.pulls = pulls;
     this.buildTimeout = buildTimeout;
@@ -65,7 +67,7 @@ public final class TagRefresh implements LeaderJob {
   public static void start(NodeContext node, BuildSettings builds, Pulls pulls) {
     if (builds.enabled() && builds.builtIn() && !pulls.settings().refresh().isZero()) {
       node.leaderJob("tag-refresh", Schedule.every(POLL))
-          .start(new TagRefresh(node.registry(), pulls, builds.timeout()));
+          .start(new TagRefresh(node.registry(), pulls, builds.timeout(), node.clock()));
     }
   }
 
@@ -104,7 +106,7 @@ public final class TagRefresh implements LeaderJob {
    */
   private Collection<Asset> newestInUse() {
     long since =
-        InstantSource.system()
+        clock
             .instant()
             .minus(IN_USE)
             .minus(pulls.settings().refresh())

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.recovery;
 
 import com.google.common.collect.Lists;
-import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
@@ -103,7 +103,7 @@ final class Reconciliation {
   Result merge(String name, List<NoteFiles.Name> listed) throws IOException {
     List<NoteFiles.Name> stored = listed;
     if (!options.thorough() && lacksLastSave(name, stored)) {
-      Uninterruptibles.sleepUninterruptibly(WRITE_TIME);
+      Await.pauseUninterruptibly(WRITE_TIME);
       stored = files.of(name);
     }
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.recovery;
 
 import com.google.common.collect.Comparators;
-import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
@@ -78,7 +78,7 @@ public final class VmRecovery {
       }
       Duration wait = request.getDryRun() || request.getForce() ? Duration.ZERO : takeover.ask();
       if (!wait.isZero()) {
-        Uninterruptibles.sleepUninterruptibly(Comparators.min(wait, ANSWER_POLL));
+        Await.pauseUninterruptibly(Comparators.min(wait, ANSWER_POLL));
         return response.setWaitingSeconds((int) Math.max(1, wait.toSeconds())).build();
       }
       if (!request.getDryRun()) {

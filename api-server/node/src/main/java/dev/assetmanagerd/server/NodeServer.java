@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
@@ -149,7 +148,7 @@ final class NodeServer implements DaemonCommand.Running {
     monitor.tick();
     features.builds().close();
     handOverLeadership();
-    Uninterruptibles.sleepUninterruptibly(Duration.ofNanos(refuseAt - System.nanoTime()));
+    Await.pauseUninterruptibly(Duration.ofNanos(refuseAt - System.nanoTime()));
     features.watches().close();
     features.agents().close();
     awaitCalls();

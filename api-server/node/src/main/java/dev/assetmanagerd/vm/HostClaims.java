@@ -1,6 +1,6 @@
 package dev.assetmanagerd.vm;
 
-import com.google.common.util.concurrent.Uninterruptibles;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -49,7 +49,7 @@ public final class HostClaims {
     Set<String> absent = new TreeSet<>(read(VmRows::hosts));
     Set<String> connected = connected();
     while (!connected.containsAll(absent) && !reconnected.isExpired()) {
-      Uninterruptibles.sleepUninterruptibly(POLL);
+      Await.pauseUninterruptibly(POLL);
       connected = connected();
     }
     absent.removeAll(connected);

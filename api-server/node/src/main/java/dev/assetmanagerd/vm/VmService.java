@@ -1,9 +1,9 @@
 package dev.assetmanagerd.vm;
 
 import com.google.common.collect.Comparators;
-import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -410,7 +410,7 @@ public record VmService(
     VmRecord vm = read(vms -> vms.rows().get(name));
     while ((vm.hasOwner() ? vm.getOwner().getReleasing() : VmRows.busy(name, vm).isPresent())
         && !end.isExpired()) {
-      Uninterruptibles.sleepUninterruptibly(POLL);
+      Await.pauseUninterruptibly(POLL);
       Answers.checkAwaited();
       vm = registry.readLocal(view -> view.snapshots().vms().get(name));
     }

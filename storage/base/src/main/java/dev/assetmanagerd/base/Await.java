@@ -73,6 +73,34 @@ public final class Await {
     }
   }
 
+  /**
+   * Pauses between two attempts. Use it only where no future or latch signals the awaited event.
+   *
+   * @return false if an interrupt has ended the pause
+   */
+  @CanIgnoreReturnValue
+  public static boolean pause(Duration time) {
+    opens(new CountDownLatch(1), time);
+    return !Thread.currentThread().isInterrupted();
+  }
+
+  /** The same, but reports an interrupt by an exception instead of the thread's flag. */
+  public static void pauseOrThrow(Duration time) throws InterruptedException {
+    NANOSECONDS.sleep(time.toNanos());
+  }
+
+  /** The same, but an interrupt does not end it. It can delay a shutdown, so keep it short. */
+  public static void pauseUninterruptibly(Duration time) {
+    long end = System.nanoTime() + time.toNanos();
+    boolean interrupted = false;
+    while (!pause(Duration.ofNanos(end - System.nanoTime()))) {
+      interrupted = Thread.interrupted();
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
   /** Removes the wrappers that futures put around a failure. */
   public static Throwable cause(Throwable failure) {
     return (failure instanceof CompletionException || failure instanceof ExecutionException)

@@ -19,6 +19,16 @@ class BaseTest {
   @TempDir Path directory;
 
   @Test
+  void pausesDoNotLoseAnInterrupt() {
+    Thread.currentThread().interrupt();
+
+    Await.pauseUninterruptibly(Duration.ofMillis(1));
+
+    assertThat(Await.pause(Duration.ofDays(1))).isFalse();
+    assertThat(Thread.interrupted()).isTrue();
+  }
+
+  @Test
   void failedReplacementKeepsTheOldFileAndLeavesNoOther() throws IOException {
     Path file = directory.resolve("index");
     DurableFiles.write(file, "old");

@@ -112,6 +112,7 @@ public final class RecentAnswers {
   }
 
   private final Duration maxAge;
+  private final Clock clock;
   private final LongAdder given = new LongAdder();
 
   /** An answer that was on its way during a change may be from before it. */
@@ -125,7 +126,8 @@ public final class RecentAnswers {
           .<List<Object>, Entry<?>>build()
           .asMap();
 
-  public RecentAnswers(Duration maxAge, ScheduledExecutorService timer) {
+  public RecentAnswers(Duration maxAge, ScheduledExecutorService timer, Clock clock) {
+ this.clock = clock;
     this.maxAge = maxAge;
     if (!maxAge.isZero()) {
       Duration interval = Comparators.max(MIN_INTERVAL, maxAge.dividedBy(2));
@@ -134,7 +136,7 @@ public final class RecentAnswers {
   }
 
   private Moment now() {
-    return new Moment(System.nanoTime(), Clock.systemUTC().millis(), changes.get());
+    return new Moment(System.nanoTime(), clock.millis(), changes.get());
   }
 
   /** Returns a recent answer if the caller allows one, or else asks the cluster. */

@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.image;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
@@ -23,7 +24,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
@@ -230,7 +230,7 @@ final class SwarmSource implements BlobSource {
                   : peers.isEmpty() ? "it has no peer" : "no peer answers");
           return;
         }
-        LockSupport.parkNanos((hurry ? URGENT_POLLS : POLLS).pause(polls).toNanos());
+        Await.pause((hurry ? URGENT_POLLS : POLLS).pause(polls));
         if (Thread.currentThread().isInterrupted()) {
           throw new ClosedByInterruptException();
         }

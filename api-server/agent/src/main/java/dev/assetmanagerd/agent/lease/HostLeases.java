@@ -54,6 +54,7 @@ public final class HostLeases {
   private final LeaseQueue queue;
   private final boolean offlineLeases;
   private final Executor disk;
+  private final Clock clock;
   private final Ulids ids = new Ulids(new SecureRandom());
 
   /** The cluster's answers by the callers' keys, to repeat them in an outage. */
@@ -64,7 +65,8 @@ public final class HostLeases {
           .<String, AcquireAssetResponse>build()
           .asMap();
 
-  public HostLeases(ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk) {
+  public HostLeases(ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk, Clock clock) {
+ this.clock = clock;
     this.cluster = assets.cluster();
     this.catalog = assets.catalog();
     this.offline = assets.offline();
@@ -95,7 +97,7 @@ public final class HostLeases {
     }
     PendingLease lease =
         PendingLease.newBuilder()
-            .setLeaseId(ids.next(Clock.systemUTC().millis()))
+            .setLeaseId(ids.next(clock.millis()))
             .setAcquire(request)
             .putAllHeaders(LeaseQueue.keep(headers))
             .setCallerKey(key.orElse(""))

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.vm;
 
-import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.vm.VmReports.Result;
@@ -98,7 +97,7 @@ record ReportSchedule(
     while ((result == Result.BUSY || result == Result.OVERLOADED)
         && !end.isExpired()
         && !background.isShutdown()) {
-      Uninterruptibles.sleepUninterruptibly(result == Result.BUSY ? POLL : AFTER_OVERLOAD);
+      Await.pauseUninterruptibly(result == Result.BUSY ? POLL : AFTER_OVERLOAD);
       result = send(name);
     }
     return result == Result.SENT;

@@ -3,6 +3,7 @@ package dev.assetmanagerd.host.prefetch;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -26,7 +27,6 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -345,7 +345,7 @@ public final class Prefetcher implements AutoCloseable {
         && !files.isAwaited(asset.getChecksum())
         && !Thread.currentThread().isInterrupted()
         && !rate.tryAcquire(bytes, POLL_INTERVAL)) {
-      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+      Await.pause(POLL_INTERVAL);
     }
   }
 

@@ -78,7 +78,7 @@ final class FetchedFiles implements AutoCloseable {
           }
         }
         if (hasTurn) {
-          TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+          Await.pauseOrThrow(Duration.ofMillis(POLL_MILLIS));
         }
         while (!hasTurn && Answers.isAwaited() && !deadline.isExpired()) {
           hasTurn = turn.tryAcquire(1, TimeUnit.SECONDS);

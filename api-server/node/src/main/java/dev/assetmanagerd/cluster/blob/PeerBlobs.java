@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.blob;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.peer.SentTracer;
@@ -20,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -94,7 +94,7 @@ public final class PeerBlobs {
         if (!patient.getAsBoolean()) {
           throw new NoSuchFileException(digest + " at " + nodeId);
         }
-        LockSupport.parkNanos(ARRIVAL_PAUSE.toNanos());
+        Await.pause(ARRIVAL_PAUSE);
         stream = peers.open(nodeId, digest, part, true);
       }
       return stream;

@@ -15,7 +15,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Ends the membership of a node that is not running and has no usable data, by asking the other
@@ -127,11 +126,7 @@ public final class ClusterLeave {
   }
 
   private static void pause() throws IOException {
-    try {
-      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IOException("interrupted", e);
+    if (!Await.pause(POLL_INTERVAL)) {throw new IOException("interrupted");
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.member;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.MembershipException;
 import dev.assetmanagerd.cluster.peer.MembershipException.Rule;
@@ -318,7 +319,7 @@ final class MemberChanges {
 
   private static void pause() {
     try {
-      TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
+      Await.pauseOrThrow(POLL_INTERVAL);
     } catch (InterruptedException e) {
       throw interrupted();
     }

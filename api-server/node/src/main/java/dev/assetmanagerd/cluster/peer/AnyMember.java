@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cluster.peer;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
@@ -12,7 +13,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -72,7 +72,7 @@ public record AnyMember(List<String> addresses, ChannelSecurity security) {
       if (allRefuse || end.isExpired()) {
         throw new IOException("the cluster did not answer: " + String.join("; ", failures));
       }
-      TimeUnit.MILLISECONDS.sleep(PAUSE.toMillis());
+      Await.pauseOrThrow(PAUSE);
     }
   }
 }
