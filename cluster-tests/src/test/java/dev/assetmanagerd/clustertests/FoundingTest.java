@@ -30,7 +30,7 @@ final class FoundingTest {
     cluster.start(nodes.get(0));
     cluster.start(nodes.get(1));
     for (Node node : nodes.subList(0, 2)) {
-      awaitSaid(node, "waits for the other founders of cluster cluster-tests: n3");
+      awaitSaid(node, "waiting for the other initial members of cluster cluster-tests: n3");
       assertThat(node.isReady()).isFalse();
     }
     cluster.start(nodes.get(2));
@@ -43,7 +43,7 @@ final class FoundingTest {
     Node wiped = nodes.get(1);
     cluster.wipe(wiped);
     cluster.start(wiped);
-    awaitSaid(wiped, "waits for the other founders");
+    awaitSaid(wiped, "waiting for the other initial members");
     assertThat(wiped.isRunning()).isTrue();
     cluster.start(nodes.get(0));
     cluster.awaitStopped(wiped);

@@ -160,7 +160,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
                 : new ClusterUnavailableException(
                     Reason.DEADLINE,
                     false,
-                    "index %d was not applied here before the deadline; %d is"
+                    "index %d was not applied here before the deadline; this node has reached %d"
                         .formatted(index, engine.applied.get())));
   }
 

@@ -367,7 +367,7 @@ final class AgentApi {
           "ensure_local");
     } catch (RejectedExecutionException e) {
       throw ApiErrors.resourceExhausted(
-          "ensure_local: too many calls wait for bytes on this host; nothing was changed");
+          "ensure_local: too many calls are waiting for downloads on this host; nothing was changed");
     }
   }
 

@@ -114,7 +114,7 @@ final class AssetParts {
         lookup.recent()::count);
     meters.gauge(
         "assetmanager_agent_assets_unknown",
-        "Cached assets that the cluster lacks since it was restored or founded anew",
+        "Cached assets that the cluster lacks since it was restored or bootstrapped again",
         catalog::countOfOtherLineage);
     meters.counter(
         "assetmanager_agent_offline_answers",

@@ -41,7 +41,7 @@ final class AgentCommand extends DaemonCommand {
       names = "--take-over",
       paramLabel = "PID",
       hidden = true,
-      description = "Replace the running agent, while this launcher waits for the result.")
+      description = "Takes over from the running agent. Used by \"systemctl reload\".")
   private long launcher;
 
   private Duration extraStopTime = Duration.ZERO;

@@ -44,7 +44,7 @@ public final class DevCommand implements Callable<Integer> {
       names = "--nodes",
       defaultValue = "3",
       paramLabel = "1|3|5",
-      description = "How many nodes. Default: ${DEFAULT-VALUE}.")
+      description = "Number of nodes: 1, 3 or 5. Default: ${DEFAULT-VALUE}.")
   private int nodes;
 
   @Option(
@@ -52,13 +52,13 @@ public final class DevCommand implements Callable<Integer> {
       defaultValue = "0",
       paramLabel = "N",
       description =
-          "How many agents, up to 20. The first has the API port plus 10, serves peers on the next, and has the metrics port plus 1; others in steps of 100. Default: ${DEFAULT-VALUE}.")
+          "Number of agents, up to 20. The first uses --port + 10 for its API, --port + 11 for other agents, and --metrics-port + 1. Each further agent adds 100. Default: ${DEFAULT-VALUE}.")
   private int agents;
 
   @Option(
       names = "--dir",
       defaultValue = ".dev",
-      description = "Where the cluster keeps everything. Default: ${DEFAULT-VALUE}.")
+      description = "Directory for the cluster's data and logs. Default: ${DEFAULT-VALUE}.")
   private Path directory = Path.of(".dev");
 
   @Option(names = "--fresh", description = "Deletes the data of an earlier cluster first.")
@@ -69,8 +69,7 @@ public final class DevCommand implements Callable<Integer> {
       defaultValue = "8083",
       paramLabel = "PORT",
       description =
-          "API port of the first node, Raft on the next; other nodes in steps of 100. Default:"
-              + " ${DEFAULT-VALUE}.")
+          "API port of the first node. Its Raft port is one higher. Each further node adds 100. Default: ${DEFAULT-VALUE}.")
   private int apiPort;
 
   @Option(
@@ -78,20 +77,20 @@ public final class DevCommand implements Callable<Integer> {
       defaultValue = "9467",
       paramLabel = "PORT",
       description =
-          "Metrics port of the first node, others in steps of 100. Default: ${DEFAULT-VALUE}.")
+          "Metrics port of the first node. Each further node adds 100. Default: ${DEFAULT-VALUE}.")
   private int metricsPort;
 
   @Option(
       names = "--builderd",
       paramLabel = "URL",
-      description = "Where missing images are built. Default: by the leader.")
+      description = "URL of a builderd that builds missing images. Default: the leader builds them itself.")
   private @Nullable String builderd;
 
   @Option(
       names = "--bucket",
       paramLabel = "NAME",
       description =
-          "Stores blobs in this bucket, with the variables UNKEY_ASSETMANAGERD_S3_*. No other cluster may use it.")
+          "Stores blobs in this S3 bucket, which is accessed with the settings in UNKEY_ASSETMANAGERD_S3_*. No other cluster may use it.")
   private @Nullable String bucket;
 
   @Option(

@@ -68,7 +68,7 @@ final class AgentChecks {
       return Finding.warning(
           "tls",
           "the certificate is not for %s, where the agent takes calls".formatted(host),
-          "get one with this alternative name, unless all callers use another name");
+          "get a certificate with this alternative name, unless all callers use another name");
     }
     return NodeChecks.expiry(identity.get(), now);
   }
@@ -107,13 +107,13 @@ final class AgentChecks {
     if (unwritable.isPresent()) {
       return unwritable.get();
     }
-    String relearn = "no VM starts without the cluster until the agent has reached it";
+    String relearn = "the agent must reach the cluster once before it can start VMs during an outage";
     Path file = settings.directory().resolve("state");
     Optional<AgentState> state;
     try {
       state = new StateFile(settings.directory(), settings.clusterId(), clock).read();
     } catch (AccessDeniedException e) {
-      return Finding.problem(name, file + " cannot be read", "give it to the agent's user");
+      return Finding.problem(name, file + " cannot be read", "make the agent's user its owner");
     } catch (IOException e) {
       return Finding.warning(
           name, String.valueOf(e.getMessage()), "check the disk and CLUSTER_ID; " + relearn);
@@ -157,7 +157,7 @@ final class AgentChecks {
                 name,
                 "%s (%s) is not a directory that this user can write to"
                     .formatted(option, directory),
-                "make it one for the agent's user, and run this as that user"));
+                "create the directory, make the agent's user its owner, and run doctor as that user"));
   }
 
   /** Checks that the ports are free, or used by the agent itself. */

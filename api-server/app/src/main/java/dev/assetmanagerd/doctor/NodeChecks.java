@@ -59,7 +59,7 @@ public final class NodeChecks {
       return Finding.problem(
           "tls",
           "other nodes refuse this node's certificate: " + objection.get(),
-          "get one from an authority that they trust, with a name from TLS_PEER_NAMES");
+          "get a certificate from an authority that they trust, with a name from TLS_PEER_NAMES");
     }
     List<String> unnamed = unnamed(config, identity.get());
     if (!unnamed.isEmpty()) {
@@ -67,7 +67,7 @@ public final class NodeChecks {
           "tls",
           "the certificate is not for %s, where others call this node"
               .formatted(String.join(" and ", unnamed)),
-          "get one with these as alternative names");
+          "get a certificate with these addresses as alternative names");
     }
     return expiry(identity.get(), now);
   }

@@ -73,7 +73,7 @@ final class StoreChecks {
       return Finding.warning(
           STORE,
           found + "; it does not support If-Match for deletions",
-          "scrubbing cannot set damaged blobs aside; it only replaces those that a node has cached");
+          "scrubbing cannot quarantine damaged blobs; it only replaces those that a node has cached");
     }
     return conditional
         ? rateSpeed(found, millis)

@@ -39,7 +39,7 @@ final class VmChecks {
             || config.backups().interval().isZero()
         ? Finding.warning(
             "backups",
-            "no backups are made; if all nodes are lost, only VMs come back from the store",
+            "no backups are made; if all nodes are lost, only VMs can be recovered from the store",
             "set BACKUP_LOCATION and BACKUP_INTERVAL, to keep images, channels and leases too")
         : Finding.ok("backups", "every " + Table.span(config.backups().interval()));
   }
@@ -70,7 +70,7 @@ final class VmChecks {
                   PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance()),
               clock.instant());
       return risks.isEmpty()
-          ? Finding.ok("vms", "no save waits on an absent host")
+          ? Finding.ok("vms", "no disconnected host has a pending save")
           : Finding.warning(
               "vms",
               String.join("; ", risks),

@@ -22,7 +22,7 @@ import picocli.CommandLine.Model.CommandSpec;
     mixinStandardHelpOptions = true,
     versionProvider = Main.Version.class,
     description =
-        "Stores the images and saves of VMs, and places them on the hosts that run them. Without a command, it runs a node (serve).")
+        "Stores VM images and saved VMs, and places them on the hosts that run them. Without a command, it runs a node (serve).")
 public final class Main implements Callable<Integer> {
 
   static final String NAME = "assetmanagerd";

@@ -185,7 +185,7 @@ class TlsNodeTest {
       assertThat(plain.text()).contains("this port speaks TLS", "--tls-ca").doesNotContain("400");
       ProgramRun half = cli(node, "--tls-cert", files + "/cert.pem");
       assertThat(half.exitCode()).isEqualTo(2);
-      assertThat(half.text()).contains("--tls-cert, --tls-key and --tls-ca belong together");
+      assertThat(half.text()).contains("--tls-cert, --tls-key and --tls-ca must be given together");
       TestAuthority other = new TestAuthority("two");
       TestAuthority.replace(files.resolve("ca.pem"), other.pem());
       ProgramRun distrusted = cli(node, tls);

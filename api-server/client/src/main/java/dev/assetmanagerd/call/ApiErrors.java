@@ -261,8 +261,7 @@ public final class ApiErrors {
     }
     if (failure instanceof UploadChangedException) {
       return failedPrecondition(
-          "upload_id: the client has stored something else while it was verified; complete it"
-              + " again");
+          "upload_id: the uploaded object changed while it was verified; complete it again");
     }
     if (failure instanceof HttpSourceException source) {
       return ofSource("location: ", source);
@@ -291,7 +290,7 @@ public final class ApiErrors {
       case PERMISSION -> unavailable("this node lacks permissions for the blob store");
       case READ_ONLY -> unavailable("the blob store is read-only");
       case NOT_FOUND -> status(Code.INTERNAL, "a file of the blob store is gone");
-      case STALE_HANDLE -> unavailable("the blob store is gone for the moment (stale handle)");
+      case STALE_HANDLE -> unavailable("the blob store is temporarily unavailable (stale handle)");
       case IO_ERROR -> unavailable("the blob store failed (input/output error)");
       case OTHER -> unavailable("the blob store failed; see the log of this node");
     };

@@ -35,7 +35,7 @@ public final class SizeText {
       bytes =
           bytes.multiply(BigDecimal.valueOf(binary ? 1024 : 1000).pow(1 + "KMGTP".indexOf(prefix)));
     } else if (bytes.scale() > 0) {
-      throw new AmbiguousTextException("write bytes without a point");
+      throw new AmbiguousTextException("a number of bytes cannot have a decimal point");
     }
     if (bytes.compareTo(BigDecimal.valueOf(Long.MAX_VALUE)) > 0) {
       throw new IllegalArgumentException();

@@ -55,7 +55,7 @@ class TypedValuesTest {
     assertThatThrownBy(() -> DurationText.parse("1M")).hasMessageContaining("minutes or months");
     assertThatThrownBy(() -> DurationText.parse("1 year")).hasMessageContaining("write days");
     assertThatThrownBy(() -> SizeText.parse("10G")).hasMessageContainingAll("GB", "GiB");
-    assertThatThrownBy(() -> SizeText.parse("1.000")).hasMessageContaining("without a point");
+    assertThatThrownBy(() -> SizeText.parse("1.000")).hasMessageContaining("decimal point");
   }
 
   @ParameterizedTest

@@ -83,7 +83,7 @@ public final class Answers {
 
   private static StatusRuntimeException refused(String field) {
     return ApiErrors.resourceExhausted(
-        field + ": too many calls wait for bytes on this node; nothing was changed");
+        field + ": too many calls are waiting for blob data on this node; nothing was changed");
   }
 
   /**

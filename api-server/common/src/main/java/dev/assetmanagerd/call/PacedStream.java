@@ -72,7 +72,7 @@ public final class PacedStream<S> {
         if (leftNanos <= 0) {
           cancelled = true; // a sender that flushes while it cleans up must not wait again
           throw ApiErrors.deadlineExceeded(
-              "the client took nothing for "
+              "the client has read nothing for "
                   + TimeUnit.NANOSECONDS.toSeconds(idleMax.toNanos())
                   + " s");
         }

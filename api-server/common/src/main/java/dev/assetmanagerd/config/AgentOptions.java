@@ -25,7 +25,7 @@ public final class AgentOptions {
   public static final Option<HostPort> AGENT_PEER_ADDRESS =
       ALL.add("AGENT_PEER_ADDRESS", OptionTypes.HOST_PORT)
           .help(
-              "Where other agents read this one's cache, such as `0.0.0.0:8094`. Not set: it sends no bytes to others.");
+              "Address on which this agent serves its cache to other agents, such as `0.0.0.0:8094`. Not set: it does not serve them.");
   public static final Option<Path> AGENT_DIR =
       ALL.add("AGENT_DIR", OptionTypes.PATH, "/var/lib/assetmanagerd-agent")
           .help(

@@ -74,8 +74,7 @@ public final class ClusterOptions {
   public static final Option<Duration> ELECTION_TIMEOUT_MAX =
       ALL.add("ELECTION_TIMEOUT_MAX", OptionTypes.DURATION, "2s")
           .help(
-              "Longest time that a follower waits. The others notice the death of a leader within"
-                  + " twice this time.");
+              "Longest time that a follower waits for a silent leader before it stands for election. The others notice the death of a leader within twice this time.");
 
   public static final Option<Long> SNAPSHOT_THRESHOLD =
       ALL.add("SNAPSHOT_THRESHOLD", OptionTypes.ENTRIES, "100000")

@@ -32,7 +32,7 @@ public final class PullOptions {
   public static final Option<Optional<Secret>> PULL_PROXY =
       ALL.add("PULL_PROXY", OptionTypes.PROXY, "none")
           .help(
-              "HTTP proxy for pulls, such as `http://USER:PASSWORD@proxy.example.com:3128`. The rules for hosts still hold.");
+              "HTTP proxy for pulls, such as `http://USER:PASSWORD@proxy.example.com:3128`. PULL_HOSTS still applies.");
 
   public static final Option<List<String>> PULL_NO_PROXY =
       ALL.add("PULL_NO_PROXY", OptionTypes.HOST_PATTERNS, "none")

@@ -55,7 +55,7 @@ public final class S3Options {
 
   public static final Option<Path> S3_SECRET_ACCESS_KEY_FILE =
       ALL.add("S3_SECRET_ACCESS_KEY_FILE", OptionTypes.PATH)
-          .help("File with its secret, instead of S3_SECRET_ACCESS_KEY.");
+          .help("File with the secret of the access key, instead of S3_SECRET_ACCESS_KEY.");
 
   public static final Option<S3Checksums> S3_CHECKSUMS =
       ALL.add("S3_CHECKSUMS", OptionTypes.choice(S3Checksums.class), "when_supported")

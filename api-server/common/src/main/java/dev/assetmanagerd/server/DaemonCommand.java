@@ -39,7 +39,7 @@ abstract class DaemonCommand implements Callable<Integer> {
       names = "--exit-with-parent",
       paramLabel = "PID",
       hidden = true,
-      description = "Stop when this process, which started this one, is gone.")
+      description = "Stops when the parent process with this id exits.")
   private long parent;
 
   /** Why the server stops, and the exit code of its process. */

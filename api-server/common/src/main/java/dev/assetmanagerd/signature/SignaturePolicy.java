@@ -189,7 +189,7 @@ public final class SignaturePolicy {
       return rule.objection(new byte[0], signatures);
     }
     if (!SHA256.matcher(checksum).matches()) {
-      return Optional.of("the asset has no SHA-256 checksum that a signature could be over");
+      return Optional.of("the asset has no SHA-256 checksum to verify a signature against");
     }
     byte[] sha256 = HexFormat.of().parseHex(checksum);
     Verified key = new Verified(rule.name(), evidence(sha256, signatures));

@@ -139,7 +139,7 @@ public final class AssetReads {
           () -> fetched(asset, deadline), call.fixedContextExecutor(waiting));
     } catch (RejectedExecutionException e) {
       throw ApiErrors.resourceExhausted(
-          "ensure_local: too many calls wait for bytes on this node; nothing was changed");
+          "ensure_local: too many calls are waiting for downloads on this node; nothing was changed");
     }
   }
 

@@ -223,7 +223,7 @@ public final class Registration {
       throw ApiErrors.invalid(
           "location",
           location,
-          "is a numbered name that no asset has; only uploads get such names, so choose another");
+          "is a numbered name (DIGEST.N), which is reserved for uploads; choose another");
     }
   }
 

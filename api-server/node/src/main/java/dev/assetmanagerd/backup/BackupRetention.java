@@ -54,7 +54,7 @@ final class BackupRetention {
     this.filesMissing =
         meters.gauge(
             "assetmanager_backup_files_missing",
-            "Complete backups whose file this node did not find when it led");
+            "Complete backups whose file this node did not find while it was the leader");
   }
 
   /**

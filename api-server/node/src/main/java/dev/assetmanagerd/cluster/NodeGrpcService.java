@@ -104,7 +104,7 @@ public final class NodeGrpcService extends NodeServiceGrpc.NodeServiceImplBase {
             ? CompletableFuture.completedFuture(TellOfMembershipResponse.getDefaultInstance())
             : CompletableFuture.failedFuture(
                 Status.FAILED_PRECONDITION
-                    .withDescription("this node has not founded its cluster alone")
+                    .withDescription("this node has not bootstrapped its cluster alone")
                     .asRuntimeException()),
         reply);
   }

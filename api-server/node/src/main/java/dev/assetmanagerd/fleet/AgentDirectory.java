@@ -81,7 +81,7 @@ public final class AgentDirectory implements AutoCloseable {
     }
     if (sightings.hasOlderTwin(agent)) {
       throw ApiErrors.alreadyExists(
-          "agent.id: %s is the id of another agent that runs; if this host is a clone, set HOST_ID"
+          "agent.id: %s is the id of another agent that is running; if this host is a clone, set HOST_ID"
               .formatted(ApiErrors.quoted(agent.getId())));
     }
     Known known =

@@ -112,14 +112,13 @@ final class GarbageCollection {
             "assetmanager_gc_duration", "Garbage collections on this node and how long they took");
     meters.gauge(
         "assetmanager_gc_interval_seconds",
-        "Configured pause between two garbage collections; 0 where there are none by themselves",
+        "Configured interval between garbage collections; 0 if they are disabled",
         () -> options.enabled() ? options.interval().toMillis() / 1000.0 : 0);
     // Counts from the start of the term: a new leader first collects within a tenth of the
     // interval.
     meters.gauge(
         "assetmanager_gc_last_run_timestamp_seconds",
-        "On the leader: when the last garbage collection ended here, or when this node began to"
-            + " lead, where that was later",
+        "On the leader: when the last garbage collection ended here, or when this node became the leader, whichever is later",
         () ->
             leader
                 .since()

@@ -78,7 +78,7 @@ final class OrphanSweep {
     this.refused =
         meters.counter(
             "assetmanager_sweeps_refused",
-            "Sweeps that left the store alone, as it or the registry looks like the wrong one");
+            "Sweeps that changed nothing, because the store does not seem to belong to this registry");
   }
 
   /** Sweeps on request. Blocks until it is done or the deadline has passed. */

@@ -77,7 +77,7 @@ public final class LeaderJobs implements LeadershipListener, AutoCloseable {
   public long requireTerm() {
     long now = term;
     if (now == NOT_LEADING) {
-      throw ApiErrors.unchanged("this node does not lead, or only just began; try again soon");
+      throw ApiErrors.unchanged("this node is not the leader, or has only just been elected; try again soon");
     }
     return now;
   }

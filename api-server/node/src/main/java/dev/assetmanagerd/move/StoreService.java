@@ -212,7 +212,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
                 + (member.getError().isEmpty() ? " has no NEXT_STORE_FILE" : " does not answer"));
       } else if (!moveId.isEmpty() && !moveId.equals(member.getStoreMoveId())) {
         unfit.add(
-            "%s does not find %s in %s; all nodes must share that store, as the same kind"
+            "%s does not find %s in %s; all nodes must share that store, with the same STORAGE_BACKEND"
                 .formatted(member.getNodeId(), Store.marker(moveId), member.getNextStore()));
       }
     }

@@ -66,7 +66,7 @@ record NodeMember(
         .meters()
         .gauge(
             "assetmanager_replica_set_aside_timestamp_seconds",
-            "When this node last set aside data that differed from the other replicas; 0 if there are none",
+            "When this node last quarantined data that differed from the other replicas; 0 if there are none",
             () -> SetAside.differedSeconds(options.dataDirectory()));
     ApplyWatch applying = new ApplyWatch(System::nanoTime);
     Health health = health(raft, applying, resources);
@@ -135,7 +135,7 @@ record NodeMember(
                 HealthCheck.of(
                     "caught-up",
                     raft::caughtUp,
-                    "no leader is known, or not all is applied that was committed at the start"),
+                    "no leader is known, or this node has not caught up since it started"),
                 new HealthCheck("blob-store", resources.probe()::problem),
                 WarmUp.start(raft, resources.placement(), resources.io())));
     resources

@@ -24,7 +24,7 @@ final class RatisBridge implements MultiCollector {
       if (one.name().equals(LOG_SYNC)) {
         families.summary(
             "assetmanager_raft_log_sync_duration_seconds",
-            "Time that syncing the Raft log to the disk took, of the last minutes with any",
+            "Duration of recent syncs of the Raft log to disk",
             Labels.EMPTY,
             (long) one.value(),
             one.quantiles());

@@ -249,7 +249,7 @@ final class UploadCompletion {
     if (stat.sizeBytes() != announcedBytes) {
       throw ApiErrors.invalid(
           "metadata.size_bytes",
-          "is %d, but the store was given %d bytes".formatted(announcedBytes, stat.sizeBytes()));
+          "is %d, but the store has received %d bytes".formatted(announcedBytes, stat.sizeBytes()));
     }
     Deadline deadline = readingDeadline();
     DirectUploads.Taken taken = direct.take(uploadId, stat);

@@ -111,7 +111,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         new ArrayList<>(
             memory.isEmpty()
                 ? List.of()
-                : List.of("the VM loses its memory, and boots next, as after a power cut"));
+                : List.of("the VM loses its memory, and will boot as if after a power cut"));
     Manifest.Builder manifest = head.manifest().toBuilder();
     for (Variant.Builder variant : manifest.getVariantsBuilderList()) {
       List<SetFile> files =
@@ -130,7 +130,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
             : withImage(request.getImage(), manifest.getVariants(0), disks, warnings);
     for (String disk : request.getDiskBytesMap().keySet()) {
       if (Manifests.files(next).stream().noneMatch(file -> file.getName().equals(disk))) {
-        throw ApiErrors.invalid("disk_bytes", disk, "is no file that the VM has saved");
+        throw ApiErrors.invalid("disk_bytes", disk, "is not one of the VM's saved files");
       }
     }
     next =
@@ -153,7 +153,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     Source image = trusted("image", Fields.idOrChannel("image", reference));
     if (!FileRole.monitorFiles(image.manifest().getVariants(0), image.note()).isEmpty()) {
       throw ApiErrors.invalid(
-          "image", reference, "has memory, which would not fit the VM's volumes");
+          "image", reference, "has memory from a running guest, which would not match the VM's volumes");
     }
     Set<String> ofImage =
         Manifests.files(image.manifest()).stream()

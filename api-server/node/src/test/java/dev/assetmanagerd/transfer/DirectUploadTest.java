@@ -261,7 +261,7 @@ class DirectUploadTest {
       Status replaced = failureOfComplete(client.node, client.opened);
 
       assertThat(replaced.getCode()).isEqualTo(Status.Code.FAILED_PRECONDITION);
-      assertThat(replaced.getDescription()).contains("something else");
+      assertThat(replaced.getDescription()).contains("changed while it was verified");
       assertThat(client.node.service.registry.everything()).isEmpty();
       assertThat(blobs(client.node)).isEmpty();
     }

@@ -180,7 +180,7 @@ class DownloadTest {
     download.takeTheRest();
 
     assertThat(download.status().getCode()).isEqualTo(Status.Code.DEADLINE_EXCEEDED);
-    assertThat(download.status().getDescription()).contains("took nothing for 2 s");
+    assertThat(download.status().getDescription()).contains("has read nothing for 2 s");
     assertThat(download.bytes()).as("what was on the way").hasSizeLessThan(LARGE / 4);
   }
 

@@ -251,7 +251,7 @@ public final class DataDirectory {
         owner.founders().isEmpty() ? owner.restoredWith() : owner.founders().keySet();
     if (!begun && !founders.isEmpty() && !founders.equals(peers)) {
       throw new IOException(
-          "this node founds its cluster with %s, and knows no leader yet. Until then CLUSTER_PEERS must name these members, but it names %s"
+          "this node is bootstrapping its cluster with %s, and knows no leader yet. Until then CLUSTER_PEERS must name these members, but it names %s"
               .formatted(founders, new TreeSet<>(peers)));
     }
   }

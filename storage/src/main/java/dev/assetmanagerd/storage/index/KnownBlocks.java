@@ -130,7 +130,7 @@ public final class KnownBlocks implements Closeable {
       window.clear().limit((int) Math.min(WINDOW_ENTRIES, entries - start) * ENTRY_BYTES);
       while (window.hasRemaining()) {
         if (list.read(window, start * ENTRY_BYTES + window.position()) < 0) {
-          throw new EOFException("the list of known blocks is cut off");
+          throw new EOFException("the list of known blocks is truncated");
         }
       }
       windowStart = start;

@@ -63,7 +63,7 @@ final class S3Quarantine {
     String key = keys.key(location);
     if (!deletingVersions) {
       throw new IOException(
-          "%s ignores If-Match on deletions, so %s cannot be set aside"
+          "%s ignores If-Match on deletions, so %s cannot be quarantined"
               .formatted(calls.options().storeName(), key));
     }
     Optional<ObjectHead> head = objects.head(key);
@@ -71,7 +71,7 @@ final class S3Quarantine {
       return false;
     }
     if (head.get().etag().isEmpty()) {
-      throw new IOException(key + " has no ETag, so it cannot be set aside");
+      throw new IOException(key + " has no ETag, so it cannot be quarantined");
     }
     String aside = keys.key(S3Keys.QUARANTINE + SetAsideName.of(location, objects.serverTime()));
     boolean kept = head.get().sizeBytes() <= maxCopiedBytes;

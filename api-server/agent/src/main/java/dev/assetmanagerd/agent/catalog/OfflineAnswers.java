@@ -94,7 +94,7 @@ public final class OfflineAnswers {
         .map(
             time ->
                 (file.isClockSetBack()
-                        ? "the clock was set back, so this agent takes its last contact to be %d s ago, and OFFLINE_STARTS is %s"
+                        ? "the clock was set back, so this agent assumes that its last contact was %d s ago, and OFFLINE_STARTS is %s"
                         : "this agent last heard from the cluster %d s ago, and OFFLINE_STARTS is %s")
                     .formatted(time.toSeconds(), DurationText.format(limit)));
   }

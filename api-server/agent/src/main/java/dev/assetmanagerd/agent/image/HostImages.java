@@ -235,7 +235,7 @@ public final class HostImages
 
   private Map<Asset, Boolean> membersFor(Asset set, HostFacts facts) {
     Supplier<RuntimeException> unknown =
-        () -> ApiErrors.unavailable("the cluster has not described the set");
+        () -> ApiErrors.unavailable("the cluster has not sent the set's list of files");
     return catalog.set(set.getId()).orElseThrow(unknown).membersFor(facts).stream()
         .collect(
             Collectors.toMap(

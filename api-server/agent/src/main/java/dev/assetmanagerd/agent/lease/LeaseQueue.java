@@ -147,7 +147,7 @@ public final class LeaseQueue implements AutoCloseable {
       throw ApiErrors.resourceExhausted(
           "the cluster does not answer, and "
               + MAX_PENDING
-              + " leases wait for it on this host already");
+              + " lease calls are already queued on this host");
     }
     try {
       DurableFiles.write(fileOf(id), lease.toByteArray());

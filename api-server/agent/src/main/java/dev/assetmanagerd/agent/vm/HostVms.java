@@ -314,7 +314,7 @@ public final class HostVms {
     return files.stream()
         .map(
             file ->
-                "the changes to " + ApiErrors.quoted(file) + " since the last save are given up")
+                "the changes to " + ApiErrors.quoted(file) + " since the last save are discarded")
         .toList();
   }
 

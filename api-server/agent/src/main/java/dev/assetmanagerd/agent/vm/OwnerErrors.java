@@ -60,7 +60,7 @@ final class OwnerErrors {
     }
     String advice =
         answer.hasVm()
-            ? "To give up this host's run, stop its process, discard its pending saves, and run \"vm release "
+            ? "To abandon this host's copy of the VM, stop its process, discard its pending saves, and run \"vm release "
                 + name
                 + "\" here"
             : "Check that the nodes use the right store, and run \"vm recover\"";

@@ -96,7 +96,7 @@ final class Ownership {
 
   static StatusRuntimeException neverSaved(String name) {
     return ApiErrors.failedPrecondition(
-        "name: the VM " + ApiErrors.quoted(name) + " was made of a directory, and has no save yet");
+        "name: the VM " + ApiErrors.quoted(name) + " was created from a directory, and has no save yet");
   }
 
   /** The last accepted save, if only this host has it. */

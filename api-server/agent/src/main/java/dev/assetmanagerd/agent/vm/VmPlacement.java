@@ -103,7 +103,7 @@ final class VmPlacement {
             .orElseThrow(
                 () ->
                     ApiErrors.failedPrecondition(
-                        "target_path: somebody has removed its files meanwhile"));
+                        "target_path: another process removed the files while they were being prepared"));
     host.directories().flush(record);
     if (!Answers.isAwaited()) {
       host.unanswered().remember(key, placed);
@@ -195,7 +195,7 @@ final class VmPlacement {
         response.addWarnings(
             "the owner \""
                 + claim.getDirectory().getPath()
-                + "\" is gone or empty; what the VM wrote there after its last save is given up");
+                + "\" is gone or empty; what the VM wrote there after its last save is discarded");
       }
     } else if (!owner.equals(target)
         || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {

@@ -148,7 +148,7 @@ final class VmReports {
         refused.put(name, name); // as by a cluster below format level 8
       }
       log.atLevel(e instanceof IOException || ApiErrors.isDataLoss(e) ? Level.WARN : Level.DEBUG)
-          .log("the cluster has not taken the state of the VM {}: {}", name, e.getMessage());
+          .log("the cluster has not accepted the state of the VM {}: {}", name, e.getMessage());
       return overloaded ? Result.OVERLOADED : Result.FAILED;
     }
   }

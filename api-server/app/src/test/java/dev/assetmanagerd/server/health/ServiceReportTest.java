@@ -101,7 +101,7 @@ class ServiceReportTest {
             "STATUS=starting",
             "EXTEND_TIMEOUT_USEC=30000000",
             "READY=1",
-            "STATUS=waits for the other founders of the cluster",
+            "STATUS=waiting for the other nodes to bootstrap the cluster",
             "WATCHDOG=1",
             "STATUS=follower",
             "WATCHDOG=1");

@@ -170,7 +170,7 @@ public final class AgentCommands {
                   > 1)) {
         throw new CallFailedException(
             Status.Code.FAILED_PRECONDITION,
-            "%s calls as %s, like other hosts; give each host a name of its own, or use \"certificate revoke FILE\""
+            "%s uses the certificate name %s, like other hosts; give each host a name of its own, or use \"certificate revoke FILE\""
                 .formatted(host, Table.shown(identity)));
       }
       return identity;

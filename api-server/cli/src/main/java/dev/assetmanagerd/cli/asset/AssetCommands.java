@@ -190,7 +190,7 @@ public final class AssetCommands {
         converter = Values.Backends.class,
         completionCandidates = Values.Backends.class,
         description =
-            "http for a URL. local, s3 and nfs all mean the cluster's store, the default.")
+            "Use http if the location is a URL. The values local, s3 and nfs all mean the cluster's store, which is the default.")
     private StorageBackend backend = StorageBackend.STORAGE_BACKEND_UNSPECIFIED;
 
     @Option(

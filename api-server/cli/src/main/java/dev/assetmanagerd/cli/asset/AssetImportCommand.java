@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "import",
     description = {
-      "Makes an asset of an image that no VM can use as it is. It may be compressed.",
+      "Converts a container image or virtual disk into an asset that a VM can use. The source may be compressed.",
       "The output of \"docker save\", an OCI archive or directory, or a tar archive of a root file system becomes an ext4 file system, as with \"asset pull\".",
       "qcow2, VMDK, VHD, VHDX, VDI, or the disk in an OVA, a tar or zip archive or a KubeVirt containerDisk, becomes a sparse raw disk. That runs qemu-img on this machine."
     })
@@ -68,7 +68,7 @@ final class AssetImportCommand extends ImageCommand {
       names = "--temp-dir",
       paramLabel = "DIR",
       defaultValue = "${env:TMPDIR:-/var/tmp}",
-      description = "Holds the unpacked and the converted file. Default: TMPDIR, else /var/tmp.")
+      description = "Directory for temporary files, with space for both the unpacked and the converted image. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
   @Mixin private Progress.Options progress = new Progress.Options();
@@ -145,7 +145,7 @@ final class AssetImportCommand extends ImageCommand {
               AssetManagerServiceGrpc.getDeleteAssetMethod(),
               DeleteAssetRequest.newBuilder().setId(id).setNow(true).build());
     } catch (CallFailedException e) {
-      warn(List.of("the archive stays as the asset " + id + " until garbage collection takes it"));
+      warn(List.of("the archive stays as the asset " + id + " until garbage collection deletes it"));
     }
   }
 

@@ -158,7 +158,7 @@ public final class ChannelCommands {
     @ArgGroup(exclusive = false)
     private WarmOptions warming = new WarmOptions();
 
-    @Option(names = "--no-wait", description = "Does not wait for a warm move.")
+    @Option(names = "--no-wait", description = "With --warm, returns at once instead of waiting until the channel has moved.")
     private boolean noWait;
 
     @Override

@@ -42,7 +42,7 @@ final class DeleteCommand extends BulkCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description =
-          "In place of ids: all assets with this label, except the saves of VMs. May be given several times; all must match.")
+          "Instead of ids, selects all assets with this label, except the saves of VMs. May be given several times; all must match.")
   private List<Values.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();

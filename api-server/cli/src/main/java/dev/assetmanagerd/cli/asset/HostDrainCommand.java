@@ -64,7 +64,7 @@ final class HostDrainCommand extends RemoteCommand {
             Table.shown(host)
                 + (agent.isEmpty()
                     ? " has not reported within a day; check its id in \"host list\""
-                    : " is not connected, so nobody knows what only it has; start its agent, or give it up as a lost host"));
+                    : " is not connected, so it may have saves that are not uploaded; start its agent, or treat it as a lost host"));
       }
       String left = left(client, agent.get(), waited.elapsed());
       if (left.isEmpty()) {
@@ -102,7 +102,7 @@ final class HostDrainCommand extends RemoteCommand {
     }
     // A report from before this command may miss a pause.
     return agent.getSilentMillis() > waited.toMillis()
-        ? "its agent reports every 10 s, and its next report may show a new pause"
+        ? "its agent reports every 10 s, and its next report may show a new save"
         : "";
   }
 

@@ -68,7 +68,7 @@ public final class ListCommand extends PagedCommand {
       paramLabel = "ORDER",
       converter = Values.Sorts.class,
       completionCandidates = Values.Sorts.class,
-      description = "age (the newest first), size (the largest), name, or last-use (the latest).")
+      description = "The sort order: age (newest first), size (largest first), name, or last-use (most recent first).")
   private FindAssetsRequest.Sort sort = FindAssetsRequest.Sort.SORT_UNSPECIFIED;
 
   @Option(names = "--reverse", description = "Reverses the order.")

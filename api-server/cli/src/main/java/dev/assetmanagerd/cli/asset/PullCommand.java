@@ -45,7 +45,7 @@ final class PullCommand extends ImageCommand {
       description = "URL of a checksum list that includes the file, such as SHA256SUMS.")
   private String checksums = "";
 
-  @Option(names = "--no-wait", description = "Only begins the pull. \"build list\" shows it.")
+  @Option(names = "--no-wait", description = "Starts the pull without waiting for it. \"build list\" shows its progress.")
   private boolean noWait;
 
   @Option(
@@ -67,7 +67,7 @@ final class PullCommand extends ImageCommand {
   protected int run(NodeClient client) throws IOException {
     require(
         username.isEmpty() == (passwordFile == null),
-        "--username and --password-file need each other");
+        "--username and --password-file must be given together");
     PullAssetRequest request =
         request(source).setChecksum(checksum).setChecksumsUrl(checksums).build();
     PullAssetResponse begun =

@@ -163,7 +163,7 @@ public final class QuotaCommands {
               QuotaServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance());
       int exitCode = print(response, table(response.getQuotasList()));
       if (output() == Output.table && hasReservations(response.getQuotasList())) {
-        err().println("unfinished uploads have reserved room; see \"upload list\"");
+        err().println("unfinished uploads have reserved part of a quota; see \"upload list\"");
       }
       return exitCode;
     }

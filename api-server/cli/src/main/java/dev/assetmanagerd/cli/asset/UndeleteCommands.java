@@ -108,7 +108,7 @@ final class UndeleteCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description =
-            "In place of ids: all deleted assets with this label. May be given several times; all must match.")
+            "Instead of ids, selects all deleted assets with this label. May be given several times; all must match.")
     private List<Values.Label> labels = new ArrayList<>();
 
     @Mixin private Consent consent = new Consent();

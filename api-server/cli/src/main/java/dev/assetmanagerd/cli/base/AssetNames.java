@@ -55,7 +55,7 @@ public final class AssetNames {
         OptionSpec.builder(OPTION)
             .type(String.class)
             .paramLabel("ASSET-NAME")
-            .description("In place of " + asset.paramLabel() + ": the one asset with this name.")
+            .description("In place of " + asset.paramLabel() + ", selects the asset by its name, which must be unique.")
             .build());
     command.preprocessor(
         (stack, spec, unused, info) -> {

@@ -39,8 +39,7 @@ public abstract class RemoteCommand extends PrintingCommand {
       paramLabel = "HOST:PORT",
       defaultValue = "${env:ASSETMANAGERD_ENDPOINTS:-127.0.0.1:8083}",
       description = {
-        "API address or URL of a node. May be repeated, or list several, separated by commas. The"
-            + " first node that answers is used.",
+        "Address or URL of a node or agent. To give several, separate them with commas or repeat the option. The first that answers is used.",
         "Default: the environment variable ASSETMANAGERD_ENDPOINTS, else 127.0.0.1:8083."
       })
   private List<String> endpoints = new ArrayList<>();

@@ -81,15 +81,14 @@ final class VersionRules {
           "step",
           found,
           ONE_MINOR
-              + "; install the versions between on all nodes, one after the other. For another"
-              + " major version, follow its release notes");
+              + "; install each intermediate version on all nodes, one after the other. For another major version, follow its release notes");
     }
     // A node that runs the older version proves that it knows the cluster's format level.
     return numbers.stream().allMatch(target.get()::isBefore)
         ? Finding.warning(
             "step",
             found + ", an older version",
-            "it starts only if it knows the cluster's format level; try it on one node")
+            "the older version starts only if it supports the cluster's format level; try it on one node")
         : Finding.ok("step", found);
   }
 

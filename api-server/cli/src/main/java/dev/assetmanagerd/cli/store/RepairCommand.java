@@ -79,8 +79,8 @@ final class RepairCommand extends RemoteCommand {
     err()
         .println(
             dryRun
-                ? "error: the store lacks bytes of these; without --dry-run, the hosts send what they have"
-                : "error: no host has sent the bytes of these; upload images again, take VMs with a lost head back with \"vm restore\", and give up older saves with \"asset delete\"");
+                ? "error: the store lacks bytes of the listed assets; run this without --dry-run to restore it from the hosts' caches"
+                : "error: no host has sent the data of the listed assets. Upload the images again, return damaged VMs to an intact save with \"vm restore\", and delete damaged older saves with \"asset delete\"");
     return ExitCodes.INTEGRITY;
   }
 

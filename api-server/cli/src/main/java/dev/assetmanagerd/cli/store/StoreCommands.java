@@ -88,7 +88,7 @@ public final class StoreCommands {
     @Option(
         names = "--skip-damaged",
         description =
-            "Finish without blobs that are missing or damaged. Their assets become unusable.")
+            "Finishes the move even if some blobs are missing or damaged. Their assets become unusable.")
     private boolean skipDamaged;
 
     @Option(names = "--no-wait", description = "Returns when the move has begun.")

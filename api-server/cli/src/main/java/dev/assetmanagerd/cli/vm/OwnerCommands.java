@@ -37,8 +37,8 @@ final class OwnerCommands {
   @Command(
       name = "prepare",
       description = {
-        "At an agent: claims a VM, places its files, and says whether to boot or resume.",
-        "-o name prints only that word. The exit code is 5 if the VM has another owner, and 3 if that owner's release takes over 20s, or --timeout."
+        "Places a VM's files in a directory, which becomes its owner, and prints whether to boot or resume it. Call the agent of the host that will run it.",
+        "With -o name, it prints only \"boot\" or \"resume\". The exit code is 5 if the VM has another owner, and 3 if that owner is still releasing it after --timeout (default: 20s)."
       })
   static final class PrepareCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
@@ -54,13 +54,13 @@ final class OwnerCommands {
     @Option(
         names = "--monitor",
         paramLabel = "TEXT",
-        description = "This host's monitor and its version. Default: the VM's.")
+        description = "This host's VMM and its version, which must match saved memory. Default: the VM's own --monitor.")
     private String monitor = "";
 
     @Option(
         names = "--replace-settings",
         description =
-            "Discards the VM's variables, mounts, user and command. By default, the given ones are merged with them.")
+            "Replaces the VM's saved variables, mounts, user and command with the ones you give, instead of merging them.")
     private boolean replaceSettings;
 
     @Mixin private OwnerOption owner = new OwnerOption();
@@ -104,7 +104,7 @@ final class OwnerCommands {
   @Command(
       name = "save",
       description =
-          "At the owner's agent: saves the monitor's files with all writable disks, and waits until that is durable.")
+          "Saves a VM's writable disks, with the memory and state files that you name, and waits for the upload. Call the agent of the VM's host.")
   static final class SaveCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
@@ -113,7 +113,7 @@ final class OwnerCommands {
         index = "1..*",
         paramLabel = "NAME[=SOURCE]",
         description =
-            "A file of the monitor and, if that differs, its name in the directory. Without any, the VM boots next.")
+            "A memory or state file that the VMM has written. Add =SOURCE if it has a different name in the directory. If you name no files, only the disks are saved, and the VM will boot instead of resuming.")
     private List<String> files = new ArrayList<>();
 
     @Mixin private FileOptions marks = new FileOptions();
@@ -124,31 +124,31 @@ final class OwnerCommands {
             "Accepts memory and state although a disk was modified later, or the host has rebooted since.")
     private boolean assumeConsistent;
 
-    @Option(names = "--release", description = "Frees the VM once this save is durable.")
+    @Option(names = "--release", description = "Releases the VM once this save is uploaded, so that any host can prepare it.")
     private boolean release;
 
     @Option(
         names = "--checkpoint",
         paramLabel = "TEXT",
-        description = "Keeps the save under this text, outside --keep.")
+        description = "Keeps the save as a checkpoint with this name. Later saves do not replace it.")
     private @Nullable String checkpoint;
 
     @Option(
         names = "--directory",
         paramLabel = "DIR",
-        description = "Refuses unless this directory is the owner.")
+        description = "Fails unless this directory is the VM's owner.")
     private @Nullable Path directory;
 
     @Option(
         names = "--ownership-token",
         paramLabel = "TOKEN",
         description =
-            "Refuses if the VM is in another run than the one for which \"vm prepare -o json\" or \"vm get\" has shown this token.")
+            "The token from \"vm prepare -o json\" or \"vm get\". The command fails if the VM has been released and prepared again since then.")
     private String token = "";
 
     @Option(
         names = "--no-wait",
-        description = "Ends as soon as the files are copied. See \"vm wait\".")
+        description = "Returns as soon as the agent has copied the files, without waiting for the upload. See \"vm wait\".")
     private boolean noWait;
 
     @Override
@@ -194,8 +194,8 @@ final class OwnerCommands {
   @Command(
       name = "wait",
       description = {
-        "At the agent that has saved a VM: waits until the save is durable, and a release is done.",
-        "The exit code is 7 if that is not known yet."
+        "Waits until a VM's last save is uploaded, and any release has finished. Call the agent that saved it.",
+        "The exit code is 7 if the wait times out."
       })
   static final class WaitCommand extends RemoteCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
@@ -205,7 +205,7 @@ final class OwnerCommands {
         names = "--ownership-token",
         paramLabel = "TOKEN",
         description =
-            "Waits for the saves of this run, even if the VM has been taken over or replaced since.")
+            "Waits for the saves that were made under this token from \"vm prepare -o json\", even if the VM has been taken over or replaced since.")
     private String token = "";
 
     @Override
@@ -223,7 +223,7 @@ final class OwnerCommands {
 
   @Command(
       name = "release",
-      description = "At the owner's agent: frees a VM without a save, and says what is given up.")
+      description = "Releases a VM without saving it, and lists the files whose changes are discarded. Call the agent of the VM's host.")
   static final class ReleaseCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
@@ -231,20 +231,20 @@ final class OwnerCommands {
     @Option(
         names = "--force",
         description =
-            "At any agent or node, for an owner that is lost. The VM goes on without that host's pending saves. Stop its process yourself.")
+            "Releases a VM whose host is lost; works at any agent or node. Saves that the host has not uploaded are abandoned. You must stop the VM's process yourself.")
     private boolean force;
 
     @Option(
         names = "--ownership-token",
         paramLabel = "TOKEN",
         description =
-            "Refuses if the VM is in another run than the one for which \"vm prepare -o json\" or \"vm get\" has shown this token.")
+            "The token from \"vm prepare -o json\" or \"vm get\". The command fails if the VM has been released and prepared again since then.")
     private String token = "";
 
     @Option(
         names = "--directory",
         paramLabel = "DIR",
-        description = "Refuses unless this directory is the owner.")
+        description = "Fails unless this directory is the VM's owner.")
     private @Nullable Path directory;
 
     @Override

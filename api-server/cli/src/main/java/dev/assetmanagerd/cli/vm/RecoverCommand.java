@@ -30,7 +30,7 @@ final class RecoverCommand extends RemoteCommand {
   private static final Duration FAILOVER = Duration.ofMinutes(1);
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  @Option(names = "--dry-run", description = "Only shows what the store has.")
+  @Option(names = "--dry-run", description = "Shows what would be recovered, without changing anything.")
   private boolean dryRun;
 
   @Option(
@@ -141,13 +141,13 @@ final class RecoverCommand extends RemoteCommand {
     if (vms.stream().anyMatch(vm -> !vm.getOwner().isEmpty())) {
       err()
           .println(
-              "VMs with an owner go on at that host. If it is lost too, "
+              "VMs that have an owner stay on their host. If that host is lost too, "
                   + (dryRun ? "add --release" : "free them with \"vm release --force\""));
     }
     if (counts.containsKey("damaged")) {
       err()
           .println(
-              "error: the store lacks bytes of the damaged VMs; \"store repair\" gets them from hosts, and finds those that have come since");
+              "error: the store lacks bytes of the damaged VMs; \"store repair\" restores them from the hosts' caches, and detects blobs that have reappeared");
     }
     if (counts.containsKey("diverged")) {
       err()

@@ -226,7 +226,7 @@ public final class VmCommands {
         names = "--owned",
         arity = "0..1",
         paramLabel = "true|false",
-        description = "Only VMs that have an owner, or with false, only those that have none.")
+        description = "Only VMs that have an owner. With the value false, only free VMs.")
     private @Nullable Boolean owned;
 
     @Override

@@ -57,7 +57,7 @@ final class VmCreateCommand extends VmCommand {
     require(options.keep == null || options.keep > 0, "--keep: must be 1 or more");
     require(
         directory == null || !image.areGiven(),
-        "--directory excludes the options for kernels and disks");
+        "--directory cannot be combined with the options for kernels and disks");
     var request =
         CreateVmRequest.newBuilder()
             .setName(name)

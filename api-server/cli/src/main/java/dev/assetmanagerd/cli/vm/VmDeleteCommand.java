@@ -30,8 +30,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "delete",
     description = {
-      "Deletes VMs with their saves. They can be undeleted for the time that the node configures.",
-      "If one is not free and --force is not given, it is kept and the exit code is 5."
+      "Deletes VMs with their saves. They can be undeleted within UNDELETE_WINDOW.",
+      "If a VM has an owner and --force is not given, it is kept and the exit code is 5."
     })
 final class VmDeleteCommand extends BulkCommand {
   private static final Duration POLL = Duration.ofMillis(250);
@@ -43,7 +43,7 @@ final class VmDeleteCommand extends BulkCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description =
-          "In place of names: all VMs with this label. May be given several times; all must match. With --erase, deleted VMs too.")
+          "Instead of names, selects all VMs with this label. May be given several times; all must match. With --erase, it also selects deleted VMs.")
   private List<Values.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();
@@ -56,8 +56,8 @@ final class VmDeleteCommand extends BulkCommand {
   @Option(
       names = "--erase",
       description = {
-        "Removes their bytes from the store, from backups and from all caches, for good. They may be deleted already.",
-        "Waits for that, and names the forks and the absent hosts that still have some."
+        "Permanently removes the VMs' data from the store and all caches, even if backups refer to it. Also works for VMs that are already deleted.",
+        "Waits for the removal, and lists any forks and unreachable hosts that still have some of the data."
       })
   private boolean erase;
 
@@ -154,7 +154,7 @@ final class VmDeleteCommand extends BulkCommand {
       if (client.deadline().timeRemaining(TimeUnit.SECONDS) < 1) {
         throw new CallFailedException(
             Status.Code.DEADLINE_EXCEEDED,
-            "the erasure goes on: %d blobs are left in the store, and these hosts have not erased it yet: %s"
+            "the erasure continues in the background: %d blobs are left in the store, and these hosts have not erased it yet: %s"
                 .formatted(left.getBlobsLeft(), left.getWorkingHostsList()));
       }
       NodeClient.pause(POLL, false);

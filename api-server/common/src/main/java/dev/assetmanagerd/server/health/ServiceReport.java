@@ -68,7 +68,7 @@ public final class ServiceReport implements AutoCloseable {
    * Reports a node that waits for other founders as started, since those may be started after it.
    */
   public void founding() {
-    serving(() -> new Pulse(true, "waits for the other founders of the cluster"));
+    serving(() -> new Pulse(true, "waiting for the other nodes to bootstrap the cluster"));
   }
 
   /** Reports that the API's port serves. */

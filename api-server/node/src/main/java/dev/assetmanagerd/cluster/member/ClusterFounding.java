@@ -140,12 +140,12 @@ public final class ClusterFounding {
       }
       if (deadline.isExpired()) {
         throw new IOException(
-            "not all founders of cluster %s answered within %d s: %s. All nodes in CLUSTER_PEERS must be started to found the cluster; remove a node that cannot start, and add it later"
+            "not all initial members of cluster %s answered within %d s: %s. All nodes in CLUSTER_PEERS must be started to bootstrap the cluster; remove a node that cannot start, and add it later"
                 .formatted(clusterId, limit.toSeconds(), silent(silent)));
       }
       if (System.nanoTime() - said >= SAY_INTERVAL.toNanos()) {
         said = System.nanoTime();
-        log.info("waits for the other founders of cluster {}: {}", clusterId, silent(silent));
+        log.info("waiting for the other initial members of cluster {}: {}", clusterId, silent(silent));
       }
       pause(stop);
     }
@@ -195,7 +195,7 @@ public final class ClusterFounding {
   private static void pause(CompletableFuture<?> stop) throws IOException {
     Optional<Throwable> waited = Await.failure(stop, PAUSE);
     if (!(waited.orElse(null) instanceof TimeoutException)) {
-      throw new IOException("stopped while waiting for the other founders", waited.orElse(null));
+      throw new IOException("stopped while waiting for the other initial members", waited.orElse(null));
     }
   }
 }

@@ -36,7 +36,7 @@ interface FoundingRule {
     Set<String> named = Set.copyOf(theirs);
     if (!named.equals(founders)) {
       throw new RefusedException(
-          "CLUSTER_PEERS names %s here and %s on %s: the founders need the same list"
+          "CLUSTER_PEERS names %s here and %s on %s: all initial members need the same list"
               .formatted(new TreeSet<>(founders), new TreeSet<>(named), id));
     }
   }

@@ -239,7 +239,7 @@ final class MemberChanges {
       throw new MembershipException(
           Rule.NOT_WAITING,
           id,
-          "%s does not wait to be added: start it with an empty data directory and CLUSTER_JOIN"
+          "%s is not waiting to be added: start it with an empty data directory and CLUSTER_JOIN"
               .formatted(id));
     }
     return node;

@@ -142,7 +142,7 @@ class PeerBlobsTest {
         await().atMost(20, TimeUnit.SECONDS).until(() -> impatient.running() == 0);
         assertThatIOException()
             .isThrownBy(() -> Hashing.sha256(channel))
-            .withMessageContaining("the client took nothing for 1 s");
+            .withMessageContaining("the client has read nothing for 1 s");
       }
     }
   }
