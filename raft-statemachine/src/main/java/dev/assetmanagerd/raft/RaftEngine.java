@@ -248,7 +248,8 @@ final class RaftEngine {
   private static void outliveLease(Duration electionTimeoutMin) throws IOException {
     long wait = electionTimeoutMin.toMillis() - ManagementFactory.getRuntimeMXBean().getUptime();
     if (wait > 0) {
-      if (!Await.pause(Duration.ofMillis(wait))) {throw new IOException("interrupted while starting");
+      if (!Await.pause(Duration.ofMillis(wait))) {
+        throw new IOException("interrupted while starting");
       }
     }
   }

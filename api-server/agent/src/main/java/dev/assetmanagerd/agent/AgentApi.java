@@ -128,7 +128,8 @@ final class AgentApi {
             assets.lookup,
             assets.leaseQueue,
             settings.offlineLeases(),
-            with.threads(Threads.pool("agent-lease-files", 1)), with.clock());
+            with.threads(Threads.pool("agent-lease-files", 1)),
+            with.clock());
     this.fetchTimeout = settings.prepare().fetchTimeout();
     this.waiting = with.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
     this.pausing =

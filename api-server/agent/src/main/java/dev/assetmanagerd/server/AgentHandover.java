@@ -112,7 +112,8 @@ final class AgentHandover implements DaemonCommand.Running {
       return agent;
     } catch (IOException e) {
       throw new StartException(
-          "there is no running agent to take over from at %s (%s); restart the service instead".formatted(setup.path(), e),
+          "there is no running agent to take over from at %s (%s); restart the service instead"
+              .formatted(setup.path(), e),
           e);
     }
   }

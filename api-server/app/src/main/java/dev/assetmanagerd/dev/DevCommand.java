@@ -83,7 +83,8 @@ public final class DevCommand implements Callable<Integer> {
   @Option(
       names = "--builderd",
       paramLabel = "URL",
-      description = "URL of a builderd that builds missing images. Default: the leader builds them itself.")
+      description =
+          "URL of a builderd that builds missing images. Default: the leader builds them itself.")
   private @Nullable String builderd;
 
   @Option(

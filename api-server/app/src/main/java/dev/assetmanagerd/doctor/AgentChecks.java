@@ -107,7 +107,8 @@ final class AgentChecks {
     if (unwritable.isPresent()) {
       return unwritable.get();
     }
-    String relearn = "the agent must reach the cluster once before it can start VMs during an outage";
+    String relearn =
+        "the agent must reach the cluster once before it can start VMs during an outage";
     Path file = settings.directory().resolve("state");
     Optional<AgentState> state;
     try {

@@ -271,7 +271,9 @@ final class HostChecks {
     if (noHosts) {
       return config.builderd().builtIn()
           ? Finding.problem(
-              "builder", "the built-in builder is not allowed to reach any container registry", "set PULL_HOSTS")
+              "builder",
+              "the built-in builder is not allowed to reach any container registry",
+              "set PULL_HOSTS")
           : Finding.ok("builder", "no host is allowed for pulls");
     }
     if (missing.isEmpty()) {

@@ -120,7 +120,8 @@ final class HostServices {
                 ? Finding.problem(
                     "configuration",
                     said,
-                    "correct the configuration; to find its files, run: systemctl cat " + unit.name())
+                    "correct the configuration; to find its files, run: systemctl cat "
+                        + unit.name())
                 : Finding.problem(
                     "service",
                     "the checks ended with exit code %d. %s"

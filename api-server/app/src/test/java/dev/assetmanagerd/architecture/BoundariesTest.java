@@ -25,12 +25,15 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class BoundariesTest {
   private static final String ROOT = "dev.assetmanagerd.";
-  private static final JavaClasses PROGRAM = ArchConfiguration.withThreadLocalScope(BoundariesTest::importProgram);
+  private static final JavaClasses PROGRAM =
+      ArchConfiguration.withThreadLocalScope(BoundariesTest::importProgram);
 
   private static final String[] HTTP = {"com.linecorp.armeria..", "java.net.http..", "io.netty.."};
 
-  private static final String SLEEP = ".*[.](Thread|TimeUnit|Uninterruptibles|LockSupport)[.](sleep.*|parkNanos|parkUntil)";
-  private static final String WALL_CLOCK = "java[.].*[.](currentTimeMillis|now|(Clock|InstantSource)[.](system|tick).*|Calendar[.]getInstance)";
+  private static final String SLEEP =
+      ".*[.](Thread|TimeUnit|Uninterruptibles|LockSupport)[.](sleep.*|parkNanos|parkUntil)";
+  private static final String WALL_CLOCK =
+      "java[.].*[.](currentTimeMillis|now|(Clock|InstantSource)[.](system|tick).*|Calendar[.]getInstance)";
 
   /** Reading libraries and generated code is slow, so the rules know those classes only by name. */
   private static JavaClasses importProgram(ArchConfiguration configuration) {
@@ -204,11 +207,17 @@ class BoundariesTest {
         .filteredOn(name -> !name.matches("(cli|admin|doctor|server|setup)[.].*"))
         .containsExactlyInAnyOrder(
             // These only pass the clock to the parts that they create.
-            "raft.RaftEngine", "raft.RaftNode", "client.Credentials", "telemetry.Tracing",
+            "raft.RaftEngine",
+            "raft.RaftNode",
+            "client.Credentials",
+            "telemetry.Tracing",
             // These compare it with file times, which come from the kernel's clock.
-            "storage.file.SparseFiles", "storage.place.ContentStamp", "host.prepare.CopiesAhead",
+            "storage.file.SparseFiles",
+            "storage.place.ContentStamp",
+            "host.prepare.CopiesAhead",
             // These compare it with the dates in HTTP headers.
-            "http.AssetGet", "storage.http.Retries");
+            "http.AssetGet",
+            "storage.http.Retries");
   }
 
   @Test

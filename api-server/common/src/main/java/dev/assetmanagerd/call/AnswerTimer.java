@@ -99,7 +99,9 @@ final class AnswerTimer {
     }
     if (elapsed >= limitNanos) {
       answer.completeExceptionally(
-          ApiErrors.notYet(field + ": " + step + "; the work continues in the background, so repeat the call", left));
+          ApiErrors.notYet(
+              field + ": " + step + "; the work continues in the background, so repeat the call",
+              left));
     }
   }
 }

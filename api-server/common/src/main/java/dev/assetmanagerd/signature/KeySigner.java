@@ -55,7 +55,8 @@ final class KeySigner implements Signer {
     }
     List<MatchResult> keys = PEM.matcher(pem).results().toList();
     if (keys.size() > 1) {
-      throw new IllegalArgumentException("holds several keys; put each in its own file, with its own \"key\" line in the policy");
+      throw new IllegalArgumentException(
+          "holds several keys; put each in its own file, with its own \"key\" line in the policy");
     }
     ByteString der =
         keys.isEmpty() ? ByteString.EMPTY : SignatureFormat.base64(keys.get(0).group(1));

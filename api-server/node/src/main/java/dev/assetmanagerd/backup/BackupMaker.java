@@ -292,7 +292,8 @@ final class BackupMaker {
   }
 
   private static void pause() {
-    if (!Await.pause(COPY_PAUSE)) {throw ApiErrors.unavailable("this node is stopping");
+    if (!Await.pause(COPY_PAUSE)) {
+      throw ApiErrors.unavailable("this node is stopping");
     }
   }
 

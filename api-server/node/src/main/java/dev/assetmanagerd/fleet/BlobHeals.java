@@ -112,7 +112,8 @@ public final class BlobHeals {
         if (arriving.add(asset.getLocation(), 1) > 0 && !message.getUrgent()) {
           throw Status.ABORTED
               .withDescription(
-                  "asset_id: another host is already sending the bytes of " + ApiErrors.quoted(asset.getId()))
+                  "asset_id: another host is already sending the bytes of "
+                      + ApiErrors.quoted(asset.getId()))
               .asRuntimeException();
         }
         spool = intake.uploads().openSpool();

@@ -77,7 +77,8 @@ public final class LeaderJobs implements LeadershipListener, AutoCloseable {
   public long requireTerm() {
     long now = term;
     if (now == NOT_LEADING) {
-      throw ApiErrors.unchanged("this node is not the leader, or has only just been elected; try again soon");
+      throw ApiErrors.unchanged(
+          "this node is not the leader, or has only just been elected; try again soon");
     }
     return now;
   }

@@ -80,7 +80,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
   }
 
   static String tooLarge(long sizeBytes, long maxBytes) {
-    return ("has %d bytes, but the nodes' limit is %d; raise their MAX_ASSET_SIZE and MAX_CACHE_SIZE")
+    return "has %d bytes, but the nodes' limit is %d; raise their MAX_ASSET_SIZE and MAX_CACHE_SIZE"
         .formatted(sizeBytes, maxBytes);
   }
 

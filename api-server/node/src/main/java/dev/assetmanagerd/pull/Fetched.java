@@ -105,7 +105,9 @@ final class Fetched extends ProxyInputStream {
 
         @Override
         protected void handleIOException(IOException e) throws IOException {
- if (!(archiveEnded && e instanceof TrailingDataException)) { throw damaged(e); }
+          if (!(archiveEnded && e instanceof TrailingDataException)) {
+            throw damaged(e);
+          }
         }
       };
     } catch (IOException e) {

@@ -217,7 +217,9 @@ final class ImageBuild {
       String part = "layer %d of %d".formatted(i + 1, blobs.size());
       meter.begin("fetching " + part);
       Fetched layer = registry.open(blobs.get(i), meter);
- add(part, layer,
+      add(
+          part,
+          layer,
           tar -> {
             layers.addLayer(tar);
             if (registry instanceof ImageArchive) {

@@ -57,8 +57,9 @@ public final class TagRefresh implements LeaderJob {
   private long nextRoundNanos = System.nanoTime();
   private String runningKey = "";
 
-  private TagRefresh(RegistryAccess registry, Pulls pulls, Duration buildTimeout, InstantSource clock) {
- this.clock = clock;
+  private TagRefresh(
+      RegistryAccess registry, Pulls pulls, Duration buildTimeout, InstantSource clock) {
+    this.clock = clock;
     this.registry = registry;
     this.pulls = pulls;
     this.buildTimeout = buildTimeout;
@@ -105,12 +106,7 @@ public final class TagRefresh implements LeaderJob {
    * Of all results with the same labels, queries get the newest. VMs may still use an older one.
    */
   private Collection<Asset> newestInUse() {
-    long since =
-        clock
-            .instant()
-            .minus(IN_USE)
-            .minus(pulls.settings().refresh())
-            .getEpochSecond();
+    long since = clock.instant().minus(IN_USE).minus(pulls.settings().refresh()).getEpochSecond();
     Map<Map<String, String>, Asset> newest = new HashMap<>();
     Set<Asset> inUse = new LinkedHashSet<>();
     AssetCursor after = null;

@@ -129,7 +129,8 @@ final class FirstStart implements AutoCloseable {
     Health health =
         new Health(
             List.of(),
-            List.of(HealthCheck.of("founders", () -> false, "waiting for the other initial members")));
+            List.of(
+                HealthCheck.of("founders", () -> false, "waiting for the other initial members")));
     HostPort address = config.api();
     ServerBuilder server =
         HttpServers.secured(address, security)

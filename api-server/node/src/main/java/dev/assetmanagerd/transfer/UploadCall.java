@@ -115,7 +115,9 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     requireSame(
         "header Assetmanager-Sparse-Digest",
         scope.expectedSparseDigest(),
-        bytes.sparseDigest().isEmpty() ? "no digest, because the stream is too short" : bytes.sparseDigest());
+        bytes.sparseDigest().isEmpty()
+            ? "no digest, because the stream is too short"
+            : bytes.sparseDigest());
     return UploadAssetResponse.newBuilder()
         .setAsset(uploads.publish(scope, wanted, signatures, bytes, room))
         .build();

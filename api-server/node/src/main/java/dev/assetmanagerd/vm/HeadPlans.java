@@ -153,7 +153,9 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     Source image = trusted("image", Fields.idOrChannel("image", reference));
     if (!FileRole.monitorFiles(image.manifest().getVariants(0), image.note()).isEmpty()) {
       throw ApiErrors.invalid(
-          "image", reference, "has memory from a running guest, which would not match the VM's volumes");
+          "image",
+          reference,
+          "has memory from a running guest, which would not match the VM's volumes");
     }
     Set<String> ofImage =
         Manifests.files(image.manifest()).stream()

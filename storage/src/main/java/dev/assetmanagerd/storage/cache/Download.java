@@ -92,7 +92,10 @@ final class Download {
       if (reservation != null) {
         contents.giveBack(reservation);
         if (reservation.revoked) {
-          throw CacheFullException.inUse("the fetch was cancelled, because a starting VM needed the space in the cache", 0, Map.of());
+          throw CacheFullException.inUse(
+              "the fetch was cancelled, because a starting VM needed the space in the cache",
+              0,
+              Map.of());
         }
       }
       throw e;

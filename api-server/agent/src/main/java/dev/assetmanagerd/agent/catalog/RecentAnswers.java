@@ -127,7 +127,7 @@ public final class RecentAnswers {
           .asMap();
 
   public RecentAnswers(Duration maxAge, ScheduledExecutorService timer, Clock clock) {
- this.clock = clock;
+    this.clock = clock;
     this.maxAge = maxAge;
     if (!maxAge.isZero()) {
       Duration interval = Comparators.max(MIN_INTERVAL, maxAge.dividedBy(2));

@@ -65,8 +65,9 @@ public final class HostLeases {
           .<String, AcquireAssetResponse>build()
           .asMap();
 
-  public HostLeases(ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk, Clock clock) {
- this.clock = clock;
+  public HostLeases(
+      ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk, Clock clock) {
+    this.clock = clock;
     this.cluster = assets.cluster();
     this.catalog = assets.catalog();
     this.offline = assets.offline();

@@ -96,7 +96,9 @@ final class Ownership {
 
   static StatusRuntimeException neverSaved(String name) {
     return ApiErrors.failedPrecondition(
-        "name: the VM " + ApiErrors.quoted(name) + " was created from a directory, and has no save yet");
+        "name: the VM "
+            + ApiErrors.quoted(name)
+            + " was created from a directory, and has no save yet");
   }
 
   /** The last accepted save, if only this host has it. */

@@ -120,14 +120,22 @@ class ArchiveMembersTest {
   @ParameterizedTest
   @CsvSource({"boot/initramfs-6.img, README", "initrd.img, manifest.json"})
   void theOnlyInitrdIsFound(String initrd, String beside) throws Exception {
-    make("echo 070701 | tee wanted >%1$s; touch %2$s; tar -cf in %1$s %2$s".formatted(initrd, beside));
+    make(
+        "echo 070701 | tee wanted >%1$s; touch %2$s; tar -cf in %1$s %2$s"
+            .formatted(initrd, beside));
 
     assertThat(importWanted("", "", "")).isEmpty();
   }
 
   @ParameterizedTest
-  @CsvSource({"seq 99 >x, --disk x", "cp other x, --disk x", "mkdir -p x/bin; touch x/bin/sh, tar -C ./x/", "image x:1 README, an OCI directory"})
-  void anInitrdBesideAKernelOrAnImageIsTakenWithAWarning(String making, String words) throws Exception {
+  @CsvSource({
+    "seq 99 >x, --disk x",
+    "cp other x, --disk x",
+    "mkdir -p x/bin; touch x/bin/sh, tar -C ./x/",
+    "image x:1 README, an OCI directory"
+  })
+  void anInitrdBesideAKernelOrAnImageIsTakenWithAWarning(String making, String words)
+      throws Exception {
     make(making + "; echo 070701 | tee wanted >initrd.img; tar -cf in initrd.img x");
 
     assertThat(importWanted("", "", "")).singleElement().asString().contains(words);

@@ -81,7 +81,10 @@ record ArchiveContents(Archive archive) {
   private List<String> candidates() {
     List<String> disks = disks();
     return disks.isEmpty()
-        ? onlyFileWithDiskSuffix().filter(name -> isBootFile(ImageContent.of(head(file(name))).type())).stream().toList()
+        ? onlyFileWithDiskSuffix()
+            .filter(name -> isBootFile(ImageContent.of(head(file(name))).type()))
+            .stream()
+            .toList()
         : disks;
   }
 
@@ -147,7 +150,8 @@ record ArchiveContents(Archive archive) {
     String disk = disks.get(0);
     Optional<String> other = otherImageThan(disk, root);
     if (other.isPresent()) {
-      warnings.accept("importing %s, but the archive also has %s. To confirm this choice, add %s"
+      warnings.accept(
+          "importing %s, but the archive also has %s. To confirm this choice, add %s"
               .formatted(Choices.quoted(disk), other.get(), Choices.of("--disk", disks)));
       return disk;
     }

@@ -68,7 +68,8 @@ final class AssetImportCommand extends ImageCommand {
       names = "--temp-dir",
       paramLabel = "DIR",
       defaultValue = "${env:TMPDIR:-/var/tmp}",
-      description = "Directory for temporary files, with space for both the unpacked and the converted image. Default: TMPDIR, else /var/tmp.")
+      description =
+          "Directory for temporary files, with space for both the unpacked and the converted image. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
   @Mixin private Progress.Options progress = new Progress.Options();
@@ -145,7 +146,8 @@ final class AssetImportCommand extends ImageCommand {
               AssetManagerServiceGrpc.getDeleteAssetMethod(),
               DeleteAssetRequest.newBuilder().setId(id).setNow(true).build());
     } catch (CallFailedException e) {
-      warn(List.of("the archive stays as the asset " + id + " until garbage collection deletes it"));
+      warn(
+          List.of("the archive stays as the asset " + id + " until garbage collection deletes it"));
     }
   }
 

@@ -158,7 +158,10 @@ public final class ChannelCommands {
     @ArgGroup(exclusive = false)
     private WarmOptions warming = new WarmOptions();
 
-    @Option(names = "--no-wait", description = "With --warm, returns at once instead of waiting until the channel has moved.")
+    @Option(
+        names = "--no-wait",
+        description =
+            "With --warm, returns at once instead of waiting until the channel has moved.")
     private boolean noWait;
 
     @Override

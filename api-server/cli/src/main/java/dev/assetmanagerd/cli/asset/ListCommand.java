@@ -68,7 +68,8 @@ public final class ListCommand extends PagedCommand {
       paramLabel = "ORDER",
       converter = Values.Sorts.class,
       completionCandidates = Values.Sorts.class,
-      description = "The sort order: age (newest first), size (largest first), name, or last-use (most recent first).")
+      description =
+          "The sort order: age (newest first), size (largest first), name, or last-use (most recent first).")
   private FindAssetsRequest.Sort sort = FindAssetsRequest.Sort.SORT_UNSPECIFIED;
 
   @Option(names = "--reverse", description = "Reverses the order.")

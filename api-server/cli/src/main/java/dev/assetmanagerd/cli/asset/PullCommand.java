@@ -45,7 +45,9 @@ final class PullCommand extends ImageCommand {
       description = "URL of a checksum list that includes the file, such as SHA256SUMS.")
   private String checksums = "";
 
-  @Option(names = "--no-wait", description = "Starts the pull without waiting for it. \"build list\" shows its progress.")
+  @Option(
+      names = "--no-wait",
+      description = "Starts the pull without waiting for it. \"build list\" shows its progress.")
   private boolean noWait;
 
   @Option(

@@ -55,7 +55,10 @@ public final class AssetNames {
         OptionSpec.builder(OPTION)
             .type(String.class)
             .paramLabel("ASSET-NAME")
-            .description("In place of " + asset.paramLabel() + ", selects the asset by its name, which must be unique.")
+            .description(
+                "In place of "
+                    + asset.paramLabel()
+                    + ", selects the asset by its name, which must be unique.")
             .build());
     command.preprocessor(
         (stack, spec, unused, info) -> {

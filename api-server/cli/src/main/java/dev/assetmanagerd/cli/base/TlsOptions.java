@@ -96,7 +96,8 @@ final class TlsOptions {
   private ChannelSecurity tls() {
     if (isSet(spiffeSocket)) {
       if (isSet(certificate) || isSet(key) || isSet(authorities)) {
-        throw new IllegalArgumentException("--spiffe-socket cannot be combined with the --tls- options");
+        throw new IllegalArgumentException(
+            "--spiffe-socket cannot be combined with the --tls- options");
       }
       return Credentials.fromSpiffe(new Source("--spiffe-socket", spiffeSocket.toAbsolutePath()));
     }
@@ -106,7 +107,8 @@ final class TlsOptions {
           : ChannelSecurity.PLAIN;
     }
     if (!isSet(certificate) || !isSet(key) || !isSet(authorities)) {
-      throw new IllegalArgumentException("--tls-cert, --tls-key and --tls-ca must be given together");
+      throw new IllegalArgumentException(
+          "--tls-cert, --tls-key and --tls-ca must be given together");
     }
     return Credentials.fromFiles(
         new TlsFiles(

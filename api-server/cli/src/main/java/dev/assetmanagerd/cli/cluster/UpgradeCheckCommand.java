@@ -38,7 +38,8 @@ final class UpgradeCheckCommand extends RemoteCommand {
   @Option(
       names = "--to",
       paramLabel = "VERSION",
-      description = "The version to install, such as 0.2.1. Checks that the cluster can be upgraded directly to it.")
+      description =
+          "The version to install, such as 0.2.1. Checks that the cluster can be upgraded directly to it.")
   private @Nullable String to;
 
   @Option(

@@ -54,7 +54,8 @@ final class OwnerCommands {
     @Option(
         names = "--monitor",
         paramLabel = "TEXT",
-        description = "This host's VMM and its version, which must match saved memory. Default: the VM's own --monitor.")
+        description =
+            "This host's VMM and its version, which must match saved memory. Default: the VM's own --monitor.")
     private String monitor = "";
 
     @Option(
@@ -124,13 +125,17 @@ final class OwnerCommands {
             "Accepts memory and state although a disk was modified later, or the host has rebooted since.")
     private boolean assumeConsistent;
 
-    @Option(names = "--release", description = "Releases the VM once this save is uploaded, so that any host can prepare it.")
+    @Option(
+        names = "--release",
+        description =
+            "Releases the VM once this save is uploaded, so that any host can prepare it.")
     private boolean release;
 
     @Option(
         names = "--checkpoint",
         paramLabel = "TEXT",
-        description = "Keeps the save as a checkpoint with this name. Later saves do not replace it.")
+        description =
+            "Keeps the save as a checkpoint with this name. Later saves do not replace it.")
     private @Nullable String checkpoint;
 
     @Option(
@@ -148,7 +153,8 @@ final class OwnerCommands {
 
     @Option(
         names = "--no-wait",
-        description = "Returns as soon as the agent has copied the files, without waiting for the upload. See \"vm wait\".")
+        description =
+            "Returns as soon as the agent has copied the files, without waiting for the upload. See \"vm wait\".")
     private boolean noWait;
 
     @Override
@@ -223,7 +229,8 @@ final class OwnerCommands {
 
   @Command(
       name = "release",
-      description = "Releases a VM without saving it, and lists the files whose changes are discarded. Call the agent of the VM's host.")
+      description =
+          "Releases a VM without saving it, and lists the files whose changes are discarded. Call the agent of the VM's host.")
   static final class ReleaseCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";

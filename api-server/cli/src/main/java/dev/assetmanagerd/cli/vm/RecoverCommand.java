@@ -30,7 +30,9 @@ final class RecoverCommand extends RemoteCommand {
   private static final Duration FAILOVER = Duration.ofMinutes(1);
   private static final Duration PAUSE = Duration.ofSeconds(1);
 
-  @Option(names = "--dry-run", description = "Shows what would be recovered, without changing anything.")
+  @Option(
+      names = "--dry-run",
+      description = "Shows what would be recovered, without changing anything.")
   private boolean dryRun;
 
   @Option(

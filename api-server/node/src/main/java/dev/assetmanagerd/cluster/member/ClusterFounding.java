@@ -145,7 +145,8 @@ public final class ClusterFounding {
       }
       if (System.nanoTime() - said >= SAY_INTERVAL.toNanos()) {
         said = System.nanoTime();
-        log.info("waiting for the other initial members of cluster {}: {}", clusterId, silent(silent));
+        log.info(
+            "waiting for the other initial members of cluster {}: {}", clusterId, silent(silent));
       }
       pause(stop);
     }
@@ -195,7 +196,8 @@ public final class ClusterFounding {
   private static void pause(CompletableFuture<?> stop) throws IOException {
     Optional<Throwable> waited = Await.failure(stop, PAUSE);
     if (!(waited.orElse(null) instanceof TimeoutException)) {
-      throw new IOException("stopped while waiting for the other initial members", waited.orElse(null));
+      throw new IOException(
+          "stopped while waiting for the other initial members", waited.orElse(null));
     }
   }
 }

@@ -126,7 +126,8 @@ public final class ClusterLeave {
   }
 
   private static void pause() throws IOException {
-    if (!Await.pause(POLL_INTERVAL)) {throw new IOException("interrupted");
+    if (!Await.pause(POLL_INTERVAL)) {
+      throw new IOException("interrupted");
     }
   }
 

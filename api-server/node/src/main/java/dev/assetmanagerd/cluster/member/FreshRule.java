@@ -82,7 +82,7 @@ final class FreshRule implements FoundingRule {
 
   private RefusedException unknownDirectory(Foundation answer) {
     return new RefusedException(
-        ("%s is part of cluster %s, which was not bootstrapped with this node's empty directory: %s has, or may have, taken part before. If its disk is not mounted, mount it. If the data are lost, \"assetmanagerd node rebuild\" brings it back from the others. If it never was a member, start it with CLUSTER_JOIN")
+        "%s is part of cluster %s, which was not bootstrapped with this node's empty directory: %s has, or may have, taken part before. If its disk is not mounted, mount it. If the data are lost, \"assetmanagerd node rebuild\" brings it back from the others. If it never was a member, start it with CLUSTER_JOIN"
             .formatted(answer.getNodeId(), clusterId, nodeId));
   }
 }
