@@ -29,6 +29,7 @@ final class StoreMover implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(StoreMover.class);
   private static final int THREADS = 4;
   private static final int PAGE = 256;
+  private static final int CATCH_UP_ROUNDS = 16;
   private static final Duration RETRY = Duration.ofSeconds(30);
 
   /** Stands for the recovery records among the locations that have failed. */
@@ -68,14 +69,22 @@ final class StoreMover implements LeaderJob {
         finish(term, id);
         return;
       }
-      try {
-        threads.invokeAll(
-            page.stream().map(blob -> Executors.callable(() -> copyLeft(term, id, blob))).toList());
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
+      if (!copyAll(term, id, page)) {
         return;
       }
       after = page.get(page.size() - 1).location();
+    }
+  }
+
+  /** Returns false if the thread was interrupted. */
+  private boolean copyAll(long term, String id, List<StoreRows.Blob> blobs) {
+    try {
+      threads.invokeAll(
+          blobs.stream().map(blob -> Executors.callable(() -> copyLeft(term, id, blob))).toList());
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 
@@ -102,6 +111,12 @@ final class StoreMover implements LeaderJob {
       log.warn("{}", failure);
       failures.put(RECORDS, failure);
       return;
+    }
+    // A busy cluster gets new blobs while the records are copied, so starting over would never end.
+    for (int round = 0; round < CATCH_UP_ROUNDS && !canFinish(); round++) {
+      if (!copyAll(term, id, registry.readLocal(view -> view.store().left("", PAGE)))) {
+        return;
+      }
     }
     synchronized (stores.ending) {
       if (node.leader().holds(term) && runs(id) && canFinish()) {
