@@ -28,7 +28,9 @@ class FuzzingTest {
   private static final Path FOUND_BEFORE =
       Path.of("src", "test", "resources", "fuzz").toAbsolutePath();
   private static final String GUIDED_BY =
-      "dev.assetmanagerd.connect.**:dev.assetmanagerd.registry.**:dev.assetmanagerd.pull.**:dev.assetmanagerd.rootfs.**";
+      Stream.of("connect", "registry", "pull", "rootfs", "archive", "oci")
+          .map(name -> "dev.assetmanagerd." + name + ".**")
+          .collect(Collectors.joining(":"));
   private static final Pattern UNUSED_JARS =
       Pattern.compile(
           "/(ratis|s3|aws|sdk|bcprov|bcpkix|bcutil|sigstore|archunit|byte-buddy|junit|opentelemetry)-[^/]*jar$");
