@@ -43,9 +43,18 @@ record Answer(Code code, List<String> texts) {
 
   /** Drops the warning that the manual announces for a release during an outage. */
   Answer withoutDelayedRelease() {
-    return new Answer(
-        code,
-        texts.stream().filter(text -> !text.contains("does not know of the release yet")).toList());
+    return without("does not know of the release yet");
+  }
+
+  /** Drops the warning that the manual announces for an update while the store is slow. */
+  Answer withoutDelayedRecord() {
+    return without("the store does not know that yet");
+  }
+
+  private Answer without(String warning) {
+    return isAccepted()
+        ? new Answer(code, texts.stream().filter(text -> !text.contains(warning)).toList())
+        : this;
   }
 
   void assertClean(String check) {

@@ -36,6 +36,9 @@ final class FragileHost {
   /** Far more than the cache can hold. */
   private static final int MAX_SAVES = 100;
 
+  /** Most of the memory, because a save takes space only for the pages that have changed. */
+  private static final int PAGES_PER_SAVE = 500;
+
   final VmHost host;
   private final Path root;
   private final Optional<PowerDisk> disk;
@@ -75,6 +78,7 @@ final class FragileHost {
     try {
       disconnect();
       do {
+        vm.guest().writePages(PAGES_PER_SAVE);
         request = vm.pause(vm.guest(), false);
         answer = vm.offerOnce(request);
       } while (answer.isAccepted() && ++saves < MAX_SAVES);

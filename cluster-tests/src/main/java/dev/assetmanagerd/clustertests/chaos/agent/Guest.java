@@ -81,7 +81,7 @@ final class Guest {
     Files.write(directory.resolve(DISK), disk, StandardOpenOption.WRITE);
   }
 
-  private void writePages(int count) {
+  void writePages(int count) {
     for (int i = 0; i < count; i++) {
       int number = random.nextInt(PAGES_IN_USE) * (memory.length / PAGE / PAGES_IN_USE);
       ByteBuffer.wrap(memory).put(number * PAGE, i % 5 == 0 ? new byte[PAGE] : randomPage());

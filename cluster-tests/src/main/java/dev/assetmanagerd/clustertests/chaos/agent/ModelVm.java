@@ -262,6 +262,7 @@ final class ModelVm {
     }
     otherHost()
         .answer(VmServiceGrpc.getUpdateVmMethod(), request.build())
+        .withoutDelayedRecord()
         .assertClean(PauseRun.CAREFUL);
   }
 
