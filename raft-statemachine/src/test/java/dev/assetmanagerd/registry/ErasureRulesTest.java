@@ -79,6 +79,19 @@ class ErasureRulesTest {
   }
 
   @Test
+  void earlierVmThatTheErasingRegistryNeverKnewStays(@TempDir Path directory) {
+    original.close();
+    original = new TestRegistry(directory.resolve("outdated"));
+    original.wall += 60;
+    accept(original, Commands.raiseFormatLevel(Feature.LASTING_ERASURE.level()));
+    accept(original, pause("namesake", "", set -> {}));
+
+    repeatErasure();
+
+    assertThat(kept()).containsExactly("a");
+  }
+
+  @Test
   void recordOfAnotherVmWithTheSameNameAndRevisionIsNotErased() {
     VmNote same =
         original.database.read(view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());

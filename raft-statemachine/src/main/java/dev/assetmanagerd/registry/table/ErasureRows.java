@@ -124,7 +124,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     String name = record.getName();
     String uid = VmRows.uid(name, record.getRecord());
     if (!erasure.getUid().equals(uid)) {
-      return erasure.getUid().isEmpty() && covers(erasure, record.getRecord());
+      return covers(erasure, record.getRecord());
     }
     boolean continued =
         record.getSavesList().stream()
@@ -148,9 +148,10 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
                     .formatted(name));
   }
 
-  /** Revisions start again in a new cluster, so they alone cannot identify a later VM. */
+  /** Revisions start again in a new cluster, so they alone cannot identify a VM. */
   public static boolean covers(Erasure erasure, VmRecord vm) {
-    return vm.getFirstNumber() < erasure.getRevision()
+    return (erasure.getUid().isEmpty() || erasure.getUid().equals(VmRows.uid(erasure.getName(), vm)))
+        && vm.getFirstNumber() < erasure.getRevision()
         && vm.getRevision() <= erasure.getRevision()
         && vm.getCreatedAt() <= erasure.getErasedAt();
   }
