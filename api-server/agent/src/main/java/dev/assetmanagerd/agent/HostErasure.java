@@ -90,7 +90,9 @@ record HostErasure(
     long seen = entry.getSet().getSeenRevision();
     long claim = entry.getSet().getClaim();
     if (seen >= erasure.getRevision()) {
-      return false;
+      // Usually a later VM, but an outdated registry does not know the VM's last revisions.
+      return entry.getAcceptedAt() <= erasure.getErasedAt()
+          && (erasure.getEndedClaimsList().contains(claim) || vms.uidOf(claim).filter(erasure.getUid()::equals).isPresent());
     }
     if (claim == 0) {
       return seen != 0 || (entry.getConflict() && entry.getAcceptedAt() <= erasure.getErasedAt());
@@ -139,11 +141,15 @@ record HostErasure(
     return names;
   }
 
-  private static boolean isOfErasedVm(KnownSet set, List<Erasure> erasures) {
+  private boolean isOfErasedVm(KnownSet set, List<Erasure> erasures) {
     return erasures.stream()
         .anyMatch(
             erasure ->
                 erasure.getName().equals(set.getInfo().getVm().getName())
-                    && set.getInfo().getRevision() < erasure.getRevision());
+                    && (set.getInfo().getRevision() < erasure.getRevision() || predates(set, erasure)));
+  }
+
+  private boolean predates(KnownSet set, Erasure erasure) {
+    return snapshots.journal().current(set).getMembersList().stream().allMatch(file -> file.getCreatedAt() < erasure.getErasedAt());
   }
 }

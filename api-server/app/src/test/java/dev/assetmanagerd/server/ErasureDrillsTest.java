@@ -2,6 +2,8 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
+import java.util.ArrayList;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -22,6 +24,37 @@ class ErasureDrillsTest extends DrillFixture {
 
     soon(() -> assertThat(blob).doesNotExist());
     assertThat(recover("")).containsEntry("web", "deleted");
+  }
+
+  @Test
+  void hostErasesTheSavesThatAnOutdatedRegistryNeverKnew() throws Exception {
+    createVms("web");
+    Path early = copyOf(STORE);
+    run("web", "durable secret");
+    begin(host, "web", "last");
+    restartWith(Map.of(REGISTRY, nothing(), STORE, nothing()));
+    pause(host.start(), "last", "pending secret");
+    ok(call(host, "Save", "web", PAUSED));
+    host.close();
+    restartWith(Map.of(REGISTRY, nothing(), STORE, early));
+    recover(RELEASE);
+    node.run("vm", "delete", "web", "--erase");
+    assertThat(secretsOnHost()).hasSize(2);
+
+    host.start();
+
+    soon(() -> assertThat(secretsOnHost()).isEmpty());
+    host.close();
+  }
+
+  private List<String> secretsOnHost() throws Exception {
+    List<String> found = new ArrayList<>();
+    for (String text : List.of("durable secret", "pending secret")) {
+      if (exec("grep", "-rqF", "--exclude-dir=jails", text, host.directory.toString()) == 0) {
+        found.add(text);
+      }
+    }
+    return found;
   }
 
   @Test

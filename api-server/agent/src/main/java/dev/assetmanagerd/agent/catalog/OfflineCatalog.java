@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.catalog;
 
+import com.google.common.collect.ListMultimap;
+import com.google.common.collect.Multimaps;
 import com.google.common.collect.Collections2;
 import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -374,15 +376,13 @@ public final class OfflineCatalog {
 
   /** Forgets the saves of erased VMs, and all assets with these bytes. */
   public synchronized void forgetErased(List<Erasure> erasures, Set<String> checksums) {
-    Map<String, Long> revisions =
-        erasures.stream()
-            .collect(Collectors.toMap(Erasure::getName, Erasure::getRevision, Math::max));
+    ListMultimap<String, Erasure> byName = Multimaps.index(erasures, Erasure::getName);
+    // A registry that was outdated has erased the VM at a lower revision than this host has seen.
     Predicate<KnownAsset> erased =
         known ->
             checksums.contains(known.getAsset().getChecksum())
-                || (known.getSnapshot().hasVm()
-                    && known.getSnapshot().getRevision()
-                        < revisions.getOrDefault(known.getSnapshot().getVm().getName(), 0L));
+                || byName.get(known.getSnapshot().getVm().getName()).stream().anyMatch(erasure ->
+                    known.getSnapshot().getRevision() < erasure.getRevision() || known.getAsset().getCreatedAt() < erasure.getErasedAt());
     assets.snapshots().stream().filter(erased).toList().forEach(this::forget);
     version += missing.all().removeIf(erased) ? 1 : 0;
   }
