@@ -89,6 +89,11 @@ class RecoveryDrillsTest extends DrillFixture {
     stopAgents();
     Files.move(live(STORE), nothing().resolve("lost"));
     Files.move(before, live(STORE));
+    // With this many files, the store is scanned one directory at a time.
+    Path crowded = Files.createDirectories(live(STORE).resolve(".notes/vms/00"));
+    for (int i = 0; i < 500; i++) {
+      Files.createFile(crowded.resolve("old@%019d.damaged".formatted(i)));
+    }
 
     ok(node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{}"));
 

@@ -34,7 +34,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
             new Step("repair", () -> site.commands.repair().send()),
             new Step("sweep", () -> site.commands.sweep().send()),
             new Step("move the store", this::move),
-            new Step("erase a VM", () -> erase().send()),
+            new Step("erase a VM", this::erase),
             new Step("interrupt a command", this::interrupt),
             new Step("deliver late objects", () -> site.store.deliver(script.below(101))),
             new Step("run the VMs", this::tryToRun));
@@ -46,13 +46,16 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
   }
 
   private void strike() throws Exception {
-
     if (store == StoreFault.TAKEN_BY_REHEARSAL) {
       rehearse();
     }
     if (store == StoreFault.LACKS_LAST_CLAIM) {
+      List<SiteVm> restarted = site.vms.subList(0, 2); // a later step may erase one
+      restarted.stream().filter(SiteVm::runs).forEach(SiteVm::release);
       Path before = site.store.copy();
-      script.anyOf(site.vms).start(script.anyOf(site.hosts));
+      for (SiteVm vm : restarted) {
+        vm.start(script.anyOf(site.hosts));
+      }
       site.node.close();
       site.store.rollBackTo(before);
     }
@@ -73,8 +76,9 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
         site.vms.forEach(vm -> vm.hostRolledBack(host));
       }
     }
-    if (registry != RegistryFault.NONE && store != StoreFault.LACKS_LAST_CLAIM) {
-      site.vms.forEach(SiteVm::dispute); // neither has the owners' history for certain
+    if (registry != RegistryFault.NONE) {
+      site.vms.forEach(SiteVm::registryLostData);
+      site.erasures.registryLostData();
     }
     site.startNode();
   }
@@ -127,6 +131,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
       second.start();
       commands.sweep().rejected("the store belongs to another cluster");
       commands.recover(RecoverVmsRequest.newBuilder().setRelease(true).setForce(true)).ok();
+      site.vms.forEach(SiteVm::releasedByAnotherCluster);
       host.start();
       SiteVm twin = new SiteVm(script, site.oracle, script.anyOf(site.vms).calls.name());
       twin.start(host);
@@ -155,11 +160,18 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
     }
   }
 
+  private void erase() throws IOException {
+    SiteVm vm = script.anyOf(site.vms);
+    if (erasure(vm).send().isOk()) {
+      site.erasures.confirmed(vm.calls.name());
+    }
+  }
+
   /** The VM is given up whatever the answer is. The other VMs must not suffer. */
-  private Call<?, ?> erase() {
-    VmCalls calls = site.vms.remove(script.below(site.vms.size())).calls;
-    site.oracle.erased(calls.name());
-    return calls.delete(site.node, DeleteVmRequest.newBuilder().setForce(true).setErase(true));
+  private Call<?, ?> erasure(SiteVm vm) throws IOException {
+    site.vms.remove(vm);
+    site.erasures.requested(vm.calls.name());
+    return vm.calls.delete(site.node, DeleteVmRequest.newBuilder().setForce(true).setErase(true));
   }
 
   /** Stops the node as soon as the command has changed the registry. */
@@ -168,7 +180,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
         switch (script.below(5)) {
           case 0 -> site.commands.repair();
           case 1 -> site.commands.sweep();
-          case 2 -> erase();
+          case 2 -> erasure(script.anyOf(site.vms));
           default -> site.commands.recoverPart(RecoverVmsRequest.newBuilder().setForce(true));
         };
     long stopAt = site.node.appliedIndex() + 1 + script.below(3);
@@ -185,7 +197,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
 
   private void tryToRun() throws IOException {
     for (SiteVm vm : site.vms) {
-      vm.tryToRun(script.anyOf(site.hosts));
+      vm.tryToRun(site.node, script.anyOf(site.hosts));
     }
   }
 
@@ -201,5 +213,6 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
         site.vms.remove(vm);
       }
     }
+    site.erasures.check();
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.simulation;
 
+import java.util.Map;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.vm.v1.HostState;
@@ -26,6 +27,9 @@ final class Link implements ClientInterceptor {
   private final Consumer<HostState> tap;
   private volatile boolean cut;
   private volatile boolean claimsDoubted;
+
+  /** The claims in the agent's last report, by the names of their VMs. */
+  volatile Map<String, HostState> reportedClaims = Map.of();
 
   /**
    * @param tap sees the messages about ownership, so that they can be delivered again later
@@ -140,6 +144,7 @@ final class Link implements ClientInterceptor {
       if (message instanceof HostState state && !wasReset) {
         tap.accept(state);
       } else if (message instanceof ReportRequest report) {
+        reportedClaims = report.getClaimsMap();
         hurriedReport = hurriedReports.get() > 0;
         idleReport = !hurriedReport;
         message = hurriedReport ? (Q) report.toBuilder().setWaitMillis(0).build() : message;

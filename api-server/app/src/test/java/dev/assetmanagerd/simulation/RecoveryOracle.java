@@ -2,6 +2,8 @@ package dev.assetmanagerd.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
@@ -71,6 +73,16 @@ final class RecoveryOracle {
 
   String vmOf(String id) {
     return saves.get(id).vm();
+  }
+
+  /** The pages that the guests of a VM have written and saved. */
+  Set<ByteString> secrets(String vm) {
+    Set<ByteString> image = new HashSet<>();
+    Set<ByteString> saved = new HashSet<>();
+    for (Entry save : Iterables.filter(saves.values(), save -> save.vm().equals(vm))) {
+      save.content().files().values().forEach(file -> (save.ancestors().isEmpty() ? image : saved).addAll(file.data().values()));
+    }
+    return Sets.difference(saved, image);
   }
 
   void erased(String vm) {

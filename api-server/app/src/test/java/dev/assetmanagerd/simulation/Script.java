@@ -1,5 +1,6 @@
 package dev.assetmanagerd.simulation;
 
+import org.awaitility.core.ThrowingRunnable;
 import com.google.common.base.Stopwatch;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
@@ -116,6 +117,11 @@ final class Script {
     byte[] bytes = new byte[Pages.BYTES];
     random.nextBytes(bytes);
     return ByteString.copyFrom(bytes);
+  }
+
+  /** For checks that cost too much to be repeated quickly. */
+  static void awaitAsserted(ThrowingRunnable check) {
+    Awaitility.await().pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(400)).atMost(PATIENCE).untilAsserted(check);
   }
 
   static void await(String what, Callable<Boolean> condition) {

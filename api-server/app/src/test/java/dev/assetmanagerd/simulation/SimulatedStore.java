@@ -44,7 +44,7 @@ final class SimulatedStore {
     node.set("NEXT_STORE_FILE", root.resolve("next.env").toString());
   }
 
-  private Path current() {
+  Path current() {
     return root.resolve(moved ? "target" : "source");
   }
 
@@ -98,6 +98,10 @@ final class SimulatedStore {
           current().resolve(name),
           StandardCopyOption.ATOMIC_MOVE);
     }
+  }
+
+  boolean hasErasureOf(String vm) {
+    return Trees.files(current().resolve(".notes/erased")).stream().anyMatch(file -> file.getFileName().toString().matches(vm + "@\\d+"));
   }
 
   Set<String> missing(Set<String> blobs) {

@@ -20,6 +20,7 @@ final class Site implements AutoCloseable {
   final SimulatedNode node;
   final StoreCommands commands;
   final RecoveryOracle oracle;
+  final ErasureOracle erasures = new ErasureOracle(this);
   final List<SimulatedHost> hosts = new ArrayList<>();
   final List<SiteVm> vms = new ArrayList<>();
   final List<Path> backups = new ArrayList<>();

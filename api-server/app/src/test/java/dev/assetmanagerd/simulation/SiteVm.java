@@ -2,6 +2,9 @@ package dev.assetmanagerd.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Set;
+import java.util.HashSet;
+import dev.assetmanagerd.vm.v1.HostState;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
@@ -33,8 +36,19 @@ final class SiteVm {
 
   private String lastSave;
 
-  /** Whether the cluster may have another history than the owner, which then cannot continue. */
-  private boolean disputed;
+  /** The claims of all runs so far, as they appear in ownership tokens. */
+  private final Set<String> claims = new HashSet<>();
+
+  private Release release = Release.NONE;
+
+  /** Whether somebody has given up the claim under which the guest runs. */
+  private enum Release {
+    NONE,
+    /** A registry that takes its store back ignores this. */
+    BY_ANOTHER_CLUSTER,
+    /** The cluster may learn of it from the store. */
+    VALID
+  }
 
   SiteVm(Script script, RecoveryOracle oracle, String name) {
     this.script = script;
@@ -76,11 +90,16 @@ final class SiteVm {
             Path.of(request.getTargetPath()),
             response.getOwnershipToken(),
             oracle.content(lastSave));
-    disputed = false;
+    // A host that was rolled back may continue with a claim that it has given up since.
+    release = claims.add(guest.token.substring(0, guest.token.indexOf('-'))) ? Release.NONE : Release.VALID;
   }
 
   /** Needs no cluster. */
   void save() throws IOException {
+    tryToSave().ok();
+  }
+
+  private Call.Answer<?> tryToSave() throws IOException {
     guest.work();
     boolean checkpoint = script.oneIn(8);
     var answer =
@@ -89,11 +108,12 @@ final class SiteVm {
                 guest.host,
                 VmCalls.saving(guest.snapshot()).setCheckpoint(checkpoint ? "kept" : ""))
             .send();
-    if (answer.isOk() || !disputed) {
+    if (answer.isOk()) {
       oracle.add(calls.name(), answer.ok().getSaveId(), lastSave, guest.now(), checkpoint);
       lastSave = answer.ok().getSaveId();
       unconfirmed.put(lastSave, guest.host);
     }
+    return answer;
   }
 
   void saveDurably() throws IOException {
@@ -114,7 +134,7 @@ final class SiteVm {
   }
 
   /** A caller who does not know of the incident. The cluster may refuse, but not resume wrongly. */
-  void tryToRun(SimulatedHost host) throws IOException {
+  void tryToRun(SimulatedNode node, SimulatedHost host) throws IOException {
     if (!runs()) {
       oracle.checkStore();
       var call = calls.prepare(host);
@@ -123,15 +143,45 @@ final class SiteVm {
         return;
       }
       started(host, call.request(), answer.ok());
-      dispute();
     }
-    save();
+    boolean owned = isOwner(listed(node).getVm());
+    if (!tryToSave().isOk()) {
+      assertThat(owned && isOwner(listed(node).getVm())).as("the owner's save is rejected").isFalse();
+    }
     var await = calls.await(guest.host);
     var unused = await.end(await.begin(BRIEFLY));
   }
 
-  void dispute() {
-    disputed = true;
+  /** Empty if the cluster does not know the VM, or has yet to recover. */
+  private VmResponse listed(SimulatedNode node) {
+    var found = calls.get(node).send();
+    return found.isOk() ? found.ok() : VmResponse.getDefaultInstance();
+  }
+
+  private boolean isOwner(Vm vm) {
+    return vm.getOwner().getDirectory().equals(guest.directory.toString());
+  }
+
+  void releasedByAnotherCluster() {
+    release = release == Release.NONE ? Release.BY_ANOTHER_CLUSTER : release;
+  }
+
+  void registryLostData() {
+    release = release == Release.NONE ? release : Release.VALID;
+  }
+
+  /** Guarantee 3 for the claim, by the table "After a recovery" in docs/api/vms.md. */
+  private void checkOwner(SimulatedNode node) {
+    HostState claim = guest.host.link.reportedClaims.get(calls.name());
+    assertThat(claim).as("guarantee 3: a host keeps a claim that nobody has released").isNotNull();
+    long since = claim.getOwner().getSince();
+    Script.awaitAsserted(() -> {
+      Vm vm = listed(node).getVm();
+      // Times are in seconds, and the cluster takes the same second for a later one.
+      boolean movedOn = vm.getOwner().getSince() >= since
+          || (vm.getHead().getCreatedAt() >= since && !List.of(claim.getLastSave(), lastSave).contains(vm.getHead().getId()));
+      assertThat(isOwner(vm) || movedOn || !vm.hasHead()).as("guarantee 3: the host gets its VM back").isTrue();
+    });
   }
 
   void hostRolledBack(SimulatedHost host) {
@@ -154,15 +204,17 @@ final class SiteVm {
     assertThat(unconfirmed.keySet())
         .as("guarantee 3: a host keeps a save until the store has it")
         .allMatch(id -> pending.contains(id) || oracle.hasReachedStore(id));
-    if (runs() && !disputed) {
+    if (runs() && release != Release.VALID) {
+      checkOwner(node);
+    }
+    if (runs() && isOwner(listed(node).getVm())) {
       hosts.forEach(host -> calls.prepare(host).rejected("guarantee 3: the owner keeps its VM"));
       saveDurably();
     } else {
       evict(hosts, pending);
     }
 
-    var found = calls.get(node).send();
-    VmResponse vm = found.isOk() ? found.ok() : VmResponse.getDefaultInstance();
+    VmResponse vm = listed(node);
     List<String> intact =
         vm.getVm().getSavesList().stream()
             .filter(save -> !save.getDamaged())
@@ -178,7 +230,10 @@ final class SiteVm {
     if (intact.isEmpty()) {
       return false;
     }
-    if (!runs() && (vm.getVm().getHead().getDamaged() || vm.getWarningsCount() > 0)) {
+    if (runs()) {
+      return true;
+    }
+    if (vm.getVm().getHead().getDamaged() || vm.getWarningsCount() > 0) {
       restore(node, vm.getVm(), script.anyOf(intact));
     } else if (unconfirmed.containsKey(vm.getVm().getHead().getId())) {
       oracle.chosen(vm.getVm().getHead().getId(), vm.getVm());
