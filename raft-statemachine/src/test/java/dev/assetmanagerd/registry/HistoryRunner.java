@@ -1,5 +1,7 @@
 package dev.assetmanagerd.registry;
 
+import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -84,6 +86,7 @@ final class HistoryRunner implements AutoCloseable {
       onlyOneEffect(entry, given, firstReplies);
       Invariants.quickly(besideOne);
       equal("references after entry " + i, references(besideOne), references(model));
+      equal("the VM after entry " + i, managedVm(model.clock), model.managed.text());
       outcomesOfOne.add(given);
     }
     String hash = StateHash.of(besideOne);
@@ -255,6 +258,12 @@ final class HistoryRunner implements AutoCloseable {
         firstReplies.put(key, outcome);
       }
     }
+  }
+
+  private String managedVm(long clock) {
+    VmRows vms = new VmRows(besideOne, FormatLevels.HIGHEST, clock);
+    String name = ModelManagedVm.NAME;
+    return ModelManagedVm.text(vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L), vms.get(name), vms.snapshots().kept(name));
   }
 
   private static List<String> references(Sql sql) {

@@ -32,7 +32,9 @@ final class Model {
   final ModelDeleted deleted = new ModelDeleted(this);
   final ModelSets sets = new ModelSets(this);
   final ModelVms vms = new ModelVms(this);
-  private final ModelStore store = new ModelStore();
+  final ModelManagedVm managed = new ModelManagedVm(this);
+  final ModelErasures erasures = new ModelErasures(this, managed);
+  final ModelStore store = new ModelStore();
   private final ModelImports imports = new ModelImports(this);
 
   /** The cluster clock. */
@@ -119,6 +121,13 @@ final class Model {
       case MOVE_STORE -> store.move(command.getMoveStore());
       case PROMISE_LEASE -> "lease promised";
       case EXPIRE_VM -> vms.expire(command.getExpireVm().getName());
+      case SYNC_VM -> managed.sync(command.getSyncVm().getState());
+      case FORCE_RELEASE -> managed.force(command.getForceRelease());
+      case REMOVE_VM -> managed.remove(command.getRemoveVm().getForce());
+      case UNDELETE_VM -> managed.undelete();
+      case MERGE_VM -> managed.merge(command.getMergeVm());
+      case ERASE_VM -> erasures.erase(command.getEraseVm());
+      case RECOVER_ERASURE -> erasures.recover(command.getRecoverErasure());
       case RECORD_DIGEST -> "digest recorded";
       case TOUCH_ASSETS -> assets.touch(command.getTouchAssets());
       case MARK_DELETING -> assets.mark(command.getMarkDeleting());

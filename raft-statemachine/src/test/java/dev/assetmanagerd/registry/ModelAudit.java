@@ -70,9 +70,10 @@ final class ModelAudit {
               PROMISE_LEASE,
               RESERVE_BLOB,
               RESERVE_UNIQUE_BLOBS,
-              APPEND_UPLOAD,
+              APPEND_UPLOAD, MERGE_VM, RECOVER_ERASURE,
               RELEASE_QUOTA ->
               false;
+          case SYNC_VM -> outcome.equals(ModelManagedVm.NEW_OWNER);
           default -> outcome.startsWith("no: ") || changed(command, outcome);
         };
     if (worth) {

@@ -67,6 +67,12 @@ final class ModelBackups {
     return true;
   }
 
+  /** No backup keeps an erased blob. */
+  void giveUp(String location) {
+    kept.remove(location);
+    referred.values().forEach(blobs -> blobs.remove(location));
+  }
+
   boolean isKept(String location) {
     return kept.containsKey(location);
   }

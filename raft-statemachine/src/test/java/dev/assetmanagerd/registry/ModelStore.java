@@ -18,6 +18,10 @@ final class ModelStore {
         : Optional.of(Model.no(Rejection.Rule.RULE_STORE_LEFT, ""));
   }
 
+  boolean isMoving() {
+    return !running.isEmpty();
+  }
+
   String move(MoveStore command) {
     if (running.isEmpty() ? !command.hasBegin() : !running.equals(command.getId())) {
       return Model.no(Rejection.Rule.RULE_STORE_MOVE, "id");

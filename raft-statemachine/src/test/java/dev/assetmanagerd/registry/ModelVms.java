@@ -14,17 +14,21 @@ import java.util.stream.Stream;
 
 /** The snapshots of VMs. */
 final class ModelVms {
+  // Times of expiry that say why a snapshot is not kept.
+  static final long REPLACED = 0;
+  static final long DELETED = -1;
+
   /** By the ids of their sets. */
   final Map<String, SnapshotRecord> records = new HashMap<>();
 
   /** Blobs that no backup lists. */
   final Set<String> unlisted = new HashSet<>();
 
-  private final Map<String, Long> expiry = new HashMap<>();
+  final Map<String, Long> expiry = new HashMap<>();
 
   private final Model model;
 
-  // Of the only name that the commands use.
+  // Of the only name that RegisterSet and ExpireVm use.
   private long revision = 1;
   private long firstNumber;
   private long deletedRevision;
@@ -34,7 +38,7 @@ final class ModelVms {
     this.model = model;
   }
 
-  private List<String> of(String vm) {
+  List<String> of(String vm) {
     return records.keySet().stream()
         .filter(id -> records.get(id).getVm().equals(vm))
         .sorted(
@@ -50,7 +54,7 @@ final class ModelVms {
         && expiry.get(id) > model.clock;
   }
 
-  private List<String> kept(String vm) {
+  List<String> kept(String vm) {
     return of(vm).stream().filter(this::keeps).toList();
   }
 
@@ -68,7 +72,7 @@ final class ModelVms {
       deleted = false;
     }
     revision = Math.max(Math.max(last, revision) + 1, model.clock);
-    replaced(c).forEach(old -> expiry.put(old, 0L));
+    replaced(c).forEach(old -> expiry.put(old, REPLACED));
     restore(id, c.getSnapshot().toBuilder().setNumber(revision).build());
   }
 
@@ -81,7 +85,7 @@ final class ModelVms {
     Set<String> sets =
         Stream.concat(
                 replaced(c),
-                records.keySet().stream().filter(id -> c.hasSnapshot() && expiry.get(id) == 0))
+                records.keySet().stream().filter(id -> c.hasSnapshot() && expiry.get(id) == REPLACED))
             .filter(this::isFree)
             .collect(Collectors.toSet());
     Set<String> files =
@@ -113,14 +117,14 @@ final class ModelVms {
       deletedRevision = firstNumber;
       deleted = false;
     }
-    of(record.getVm()).stream().filter(old -> !keeps(old)).forEach(old -> expiry.put(old, 0L));
+    of(record.getVm()).stream().filter(old -> !keeps(old)).forEach(old -> expiry.put(old, REPLACED));
     List<String> kept = kept(record.getVm());
     long ttl = records.get(kept.get(0)).getTtlMillis();
     kept.forEach(one -> expiry.put(one, ttl > 0 ? model.after(ttl) : Long.MAX_VALUE));
   }
 
   String expire(String vm) {
-    kept(vm).forEach(id -> expiry.put(id, -1L));
+    kept(vm).forEach(id -> expiry.put(id, DELETED));
     deleted = true;
     deletedRevision = ++revision;
     return "VM expired " + of(vm);

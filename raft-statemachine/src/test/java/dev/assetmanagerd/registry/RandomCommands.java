@@ -59,7 +59,7 @@ final class RandomCommands {
   private final RandomQuotas quotas;
   private final RandomRollouts rollouts;
 
-  RandomCommands(Random random) {
+  RandomCommands(Random random, Model seen) {
     this.random = random;
     RandomImports imports = new RandomImports(random);
     RandomBackups backups = new RandomBackups(random);
@@ -122,6 +122,12 @@ final class RandomCommands {
     often(2, rollouts::purge);
     often(1, rollouts::sign);
     often(2, rollouts::unsign);
+    RandomVms vms = new RandomVms(random, seen);
+    often(11, vms::sync);
+    often(2, vms::force);
+    often(5, vms::deleteOrUndelete);
+    often(7, vms::merge);
+    often(2, vms::recoverErasure);
   }
 
   private void often(int weight, Supplier<Command.Builder> kind) {

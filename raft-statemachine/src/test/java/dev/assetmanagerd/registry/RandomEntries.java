@@ -21,13 +21,17 @@ final class RandomEntries {
   private final Random random;
   private final RandomCommands commands;
   private final List<Command> keyed = new ArrayList<>();
+
+  /** Some commands have no effect unless they name the current state. */
+  private final Model seen = new Model();
+
   private long wall = TestRegistry.START;
   private long term = 1;
   private long reading;
 
   RandomEntries(long seed) {
     random = new Random(seed);
-    commands = new RandomCommands(random);
+    commands = new RandomCommands(random, seen);
   }
 
   List<LogEntry> next(int count) {
@@ -79,6 +83,7 @@ final class RandomEntries {
     for (int i = random.nextInt(9); i > 0; i--) {
       entry.addCommands(command());
     }
+    var unused = seen.apply(entry.build());
     return entry.setFormatLevel(FormatLevels.neededBy(entry.getCommandsList())).build();
   }
 

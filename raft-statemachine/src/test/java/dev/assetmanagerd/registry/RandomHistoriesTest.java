@@ -117,12 +117,12 @@ class RandomHistoriesTest {
     }
   }
 
-  /** A rule that no history uses would be untested. VmSimulationTest has those of VmService. */
+  /** A rule that no history uses would be untested. */
   private void assertEverythingWasMet() {
     assertThat(outcomes.keySet())
         .containsExactlyInAnyOrderElementsOf(
             EnumSet.complementOf(
-                EnumSet.of(Outcome.KindCase.KIND_NOT_SET, Outcome.KindCase.VM_CHANGED)));
+                EnumSet.of(Outcome.KindCase.KIND_NOT_SET)));
     assertThat(details.keySet()).contains("replayed");
     for (Rule rule :
         EnumSet.complementOf(
@@ -130,9 +130,6 @@ class RandomHistoriesTest {
                 Rule.RULE_UNSPECIFIED,
                 Rule.UNRECOGNIZED,
                 Rule.RULE_SESSION_FULL,
-                Rule.RULE_VM_NOT_FOUND,
-                Rule.RULE_VM_EXISTS,
-                Rule.RULE_VM_STATE,
                 Rule.RULE_TOO_MANY_UPLOADS,
                 Rule.RULE_TOO_MANY_BACKUPS,
                 Rule.RULE_TOO_MANY_CHANNELS,
