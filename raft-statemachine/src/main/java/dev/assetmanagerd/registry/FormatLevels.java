@@ -109,6 +109,8 @@ public final class FormatLevels {
     HostState state = command.getSyncVm().getState();
     return state.getStep() == HostState.Step.STEP_RECLAIM
         || !state.getUid().isEmpty()
+        || state.getHeldEpoch() != 0
+        || state.getHeldSequence() != 0
         || state.getOwner().getRun() != 0
         || !command.getForceRelease().getOwnershipToken().isEmpty()
         || !command.getForceRelease().getDirectory().isEmpty();

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.registry;
 
-import dev.assetmanagerd.registry.table.VmRows;
-import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -11,7 +9,9 @@ import dev.assetmanagerd.registry.model.LeaseQuery;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.VmRows;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -263,7 +263,10 @@ final class HistoryRunner implements AutoCloseable {
   private String managedVm(long clock) {
     VmRows vms = new VmRows(besideOne, FormatLevels.HIGHEST, clock);
     String name = ModelManagedVm.NAME;
-    return ModelManagedVm.text(vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L), vms.get(name), vms.snapshots().kept(name));
+    return ModelManagedVm.text(
+        vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L),
+        vms.get(name),
+        vms.snapshots().kept(name));
   }
 
   private static List<String> references(Sql sql) {

@@ -70,7 +70,9 @@ final class ModelAudit {
               PROMISE_LEASE,
               RESERVE_BLOB,
               RESERVE_UNIQUE_BLOBS,
-              APPEND_UPLOAD, MERGE_VM, RECOVER_ERASURE,
+              APPEND_UPLOAD,
+              MERGE_VM,
+              RECOVER_ERASURE,
               RELEASE_QUOTA ->
               false;
           case SYNC_VM -> outcome.equals(ModelManagedVm.NEW_OWNER);

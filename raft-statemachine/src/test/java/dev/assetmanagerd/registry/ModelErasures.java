@@ -46,9 +46,17 @@ final class ModelErasures {
   boolean forbid(VmNote record) {
     String uid = ModelManagedVm.uid(record.getRecord());
     boolean exists = !vm.state.getDeleted() && vm.uid().equals(uid);
-    long savedAt = record.getSavesList().stream().mapToLong(save -> save.getAsset().getCreatedAt()).max().orElseThrow();
+    long savedAt =
+        record.getSavesList().stream()
+            .mapToLong(save -> save.getAsset().getCreatedAt())
+            .max()
+            .orElseThrow();
     return cover(record.getRecord())
-        || (!exists && entries.stream().map(Entry::erasure).anyMatch(erasure -> erasure.getUid().equals(uid) && savedAt <= erasure.getErasedAt()));
+        || (!exists
+            && entries.stream()
+                .map(Entry::erasure)
+                .anyMatch(
+                    erasure -> erasure.getUid().equals(uid) && savedAt <= erasure.getErasedAt()));
   }
 
   String erase(EraseVm c) {
@@ -66,7 +74,12 @@ final class ModelErasures {
       vm.changed();
       model.vms.of(ModelManagedVm.NAME).forEach(this::delete);
       formerBlobs.forEach(this::eraseBlob);
-      add(Erasure.newBuilder().setUid(vm.uid()).setRevision(vm.state.getDeletedRevision()).setErasedAt(model.wall).build());
+      add(
+          Erasure.newBuilder()
+              .setUid(vm.uid())
+              .setRevision(vm.state.getDeletedRevision())
+              .setErasedAt(model.wall)
+              .build());
     }
     return outcome;
   }
@@ -119,6 +132,8 @@ final class ModelErasures {
 
   private void add(Erasure erasure) {
     entries.add(new Entry(erasure, model.clock));
-    entries.subList(0, Math.min(2, entries.size())).removeIf(entry -> entry.at() < model.clock - REMEMBERED_MILLIS);
+    entries
+        .subList(0, Math.min(2, entries.size()))
+        .removeIf(entry -> entry.at() < model.clock - REMEMBERED_MILLIS);
   }
 }

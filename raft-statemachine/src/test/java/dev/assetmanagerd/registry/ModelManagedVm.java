@@ -45,7 +45,22 @@ final class ModelManagedVm {
   }
 
   static String text(long sequence, VmRecord vm, List<String> saves) {
-    return sequence == 0 ? "unknown" : List.of(sequence, vm.getFirstNumber(), vm.getCreatedAt(), vm.getRevision(), vm.getDeleted(), vm.getDiverged(), vm.getClaim(), vm.getOwner().getHost(), vm.getOwner().getSince(), vm.getOwner().getRun(), vm.getEndedClaimsList(), saves).toString();
+    return sequence == 0
+        ? "unknown"
+        : List.of(
+                sequence,
+                vm.getFirstNumber(),
+                vm.getCreatedAt(),
+                vm.getRevision(),
+                vm.getDeleted(),
+                vm.getDiverged(),
+                vm.getClaim(),
+                vm.getOwner().getHost(),
+                vm.getOwner().getSince(),
+                vm.getOwner().getRun(),
+                vm.getEndedClaimsList(),
+                saves)
+            .toString();
   }
 
   String text() {
@@ -87,7 +102,9 @@ final class ModelManagedVm {
       }
       default -> {
         if (state.hasOwner() && claim == before) {
-          state.getOwnerBuilder().setRun(Math.max(state.getOwner().getRun(), host.getOwner().getRun()));
+          state
+              .getOwnerBuilder()
+              .setRun(Math.max(state.getOwner().getRun(), host.getOwner().getRun()));
         }
       }
     }
@@ -99,14 +116,21 @@ final class ModelManagedVm {
 
   private void claim(HostState host) {
     boolean adopts = host.getStep() == Step.STEP_ADOPT;
-    boolean fits = head().isEmpty() ? adopts : (!adopts || host.getAncestorsList().contains(head()));
+    boolean fits =
+        head().isEmpty() ? adopts : (!adopts || host.getAncestorsList().contains(head()));
     if (!fits || state.hasOwner() || (state.getDiverged() && !state.getDeleted())) {
       end(host.getClaim());
       return;
     }
     if (state.getDeleted()) {
       long first = Math.max(state.getRevision() + 1, model.clock);
-      state.clearDeleted().clearDiverged().clearDeletedSaves().setFirstNumber(first).setRevision(first).setCreatedAt(model.wall);
+      state
+          .clearDeleted()
+          .clearDiverged()
+          .clearDeletedSaves()
+          .setFirstNumber(first)
+          .setRevision(first)
+          .setCreatedAt(model.wall);
       expire(model.vms.of(NAME), ModelVms.REPLACED);
     }
     state.setClaim(host.getClaim()).setOwner(host.getOwner().toBuilder().setSince(model.wall));
@@ -115,7 +139,8 @@ final class ModelManagedVm {
   private boolean hasMovedOn(HostState host) {
     long since = host.getOwner().getSince();
     return state.getOwner().getSince() >= since
-        || (!List.of("", host.getLastSave()).contains(head()) && model.assets.existing(head()).getCreatedAt() >= since);
+        || (!List.of("", host.getLastSave()).contains(head())
+            && model.assets.existing(head()).getCreatedAt() >= since);
   }
 
   private void end(long claim) {
@@ -136,7 +161,8 @@ final class ModelManagedVm {
       return Model.no(Rule.RULE_CHANGED, "expected_head");
     }
     if (state.hasOwner()) {
-      if (!OwnershipTokens.permits(c.getOwnershipToken(), state.getClaim(), state.getOwner().getRun())
+      if (!OwnershipTokens.permits(
+              c.getOwnershipToken(), state.getClaim(), state.getOwner().getRun())
           || !List.of("", state.getOwner().getDirectory()).contains(c.getDirectory())) {
         return Model.no(Rule.RULE_VM_STATE, "name");
       }
@@ -167,7 +193,9 @@ final class ModelManagedVm {
 
   /** The saves that were deleted with the VM and still exist, the newest first. */
   List<String> deletedSaves() {
-    return model.vms.of(NAME).stream().filter(id -> model.vms.expiry.get(id) == ModelVms.DELETED).toList();
+    return model.vms.of(NAME).stream()
+        .filter(id -> model.vms.expiry.get(id) == ModelVms.DELETED)
+        .toList();
   }
 
   String undelete() {
@@ -175,8 +203,10 @@ final class ModelManagedVm {
       return Model.no(Rule.RULE_VM_EXISTS, "name");
     }
     List<String> saves = deletedSaves();
-    if (saves.isEmpty() || model.erasures.cover(state.build())
-        || state.getDeletedSavesMap().values().stream().anyMatch(purged -> purged > model.vms.records.get(saves.get(0)).getNumber())) {
+    if (saves.isEmpty()
+        || model.erasures.cover(state.build())
+        || state.getDeletedSavesMap().values().stream()
+            .anyMatch(purged -> purged > model.vms.records.get(saves.get(0)).getNumber())) {
       return UNKNOWN;
     }
     expire(saves, Long.MAX_VALUE);
@@ -200,7 +230,10 @@ final class ModelManagedVm {
       pieces.put(c.getNumber(), c.getPiece());
       return DONE;
     }
-    byte[] bytes = ByteString.copyFrom(pieces.headMap(c.getNumber()).values()).concat(c.getPiece()).toByteArray();
+    byte[] bytes =
+        ByteString.copyFrom(pieces.headMap(c.getNumber()).values())
+            .concat(c.getPiece())
+            .toByteArray();
     if (!Hashing.sha256().hashBytes(bytes).toString().equals(c.getSha256())) {
       return Model.no(Rule.RULE_CHANGED, "sha256");
     }

@@ -85,7 +85,8 @@ final class ModelVms {
     Set<String> sets =
         Stream.concat(
                 replaced(c),
-                records.keySet().stream().filter(id -> c.hasSnapshot() && expiry.get(id) == REPLACED))
+                records.keySet().stream()
+                    .filter(id -> c.hasSnapshot() && expiry.get(id) == REPLACED))
             .filter(this::isFree)
             .collect(Collectors.toSet());
     Set<String> files =
@@ -117,7 +118,9 @@ final class ModelVms {
       deletedRevision = firstNumber;
       deleted = false;
     }
-    of(record.getVm()).stream().filter(old -> !keeps(old)).forEach(old -> expiry.put(old, REPLACED));
+    of(record.getVm()).stream()
+        .filter(old -> !keeps(old))
+        .forEach(old -> expiry.put(old, REPLACED));
     List<String> kept = kept(record.getVm());
     long ttl = records.get(kept.get(0)).getTtlMillis();
     kept.forEach(one -> expiry.put(one, ttl > 0 ? model.after(ttl) : Long.MAX_VALUE));

@@ -11,8 +11,11 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.HostState.Step;
 import java.nio.file.Path;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -85,6 +88,26 @@ class OwnerRulesTest {
         otherVm.build(),
         unassigned.build());
     assertThat(vm().hasOwner()).isFalse();
+  }
+
+  @Test
+  void forgottenClaimHasEndedOnlyIfTheVmDescendsFromAStateInWhichItHeld() {
+    LongStream.range(100, 132).forEach(other -> accept(sync(Step.STEP_RELEASE, other)));
+    accept(sync(Step.STEP_CLAIM, 1));
+    HostState.Builder claim = HostState.newBuilder().setName("vm").setClaim(1);
+    ClaimHistory held = history(claim);
+    claim.setHeldEpoch(held.getEpoch()).setHeldSequence(held.getSequence());
+    assertThat(history(claim).getEnded()).isFalse();
+
+    accept(force("", ""));
+    LongStream.range(200, 232).forEach(other -> accept(sync(Step.STEP_RELEASE, other)));
+
+    assertThat(history(claim).getEnded()).isTrue();
+    assertThat(history(claim.setHeldEpoch(held.getEpoch() + 2)).getEnded()).isFalse();
+  }
+
+  private ClaimHistory history(HostState.Builder claim) {
+    return registry.database.read(view -> view.snapshots().vms().history(claim.build()));
   }
 
   private Command.Builder reclaim(long claim, long since) {

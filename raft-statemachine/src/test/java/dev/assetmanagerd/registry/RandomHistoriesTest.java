@@ -121,8 +121,7 @@ class RandomHistoriesTest {
   private void assertEverythingWasMet() {
     assertThat(outcomes.keySet())
         .containsExactlyInAnyOrderElementsOf(
-            EnumSet.complementOf(
-                EnumSet.of(Outcome.KindCase.KIND_NOT_SET)));
+            EnumSet.complementOf(EnumSet.of(Outcome.KindCase.KIND_NOT_SET)));
     assertThat(details.keySet()).contains("replayed");
     for (Rule rule :
         EnumSet.complementOf(

@@ -31,7 +31,14 @@ import java.util.Random;
 final class RandomVms {
   private static final String NAME = ModelManagedVm.NAME;
   private static final int CLAIMS = 24;
-  private static final List<Step> STEPS = List.of(Step.STEP_CLAIM, Step.STEP_ADOPT, Step.STEP_RECLAIM, Step.STEP_RECLAIM, Step.STEP_RELEASE, Step.STEP_REPORT);
+  private static final List<Step> STEPS =
+      List.of(
+          Step.STEP_CLAIM,
+          Step.STEP_ADOPT,
+          Step.STEP_RECLAIM,
+          Step.STEP_RECLAIM,
+          Step.STEP_RELEASE,
+          Step.STEP_REPORT);
 
   private final Random random;
   private final Model seen;
@@ -62,7 +69,12 @@ final class RandomVms {
   }
 
   private Owner owner(long claim) {
-    return Owner.newBuilder().setHost("host-" + claim % 3).setDirectory("/" + claim).setRun(random.nextInt(3)).setSince(recently()).build();
+    return Owner.newBuilder()
+        .setHost("host-" + claim % 3)
+        .setDirectory("/" + claim)
+        .setRun(random.nextInt(3))
+        .setSince(recently())
+        .build();
   }
 
   private int backend() {
@@ -71,30 +83,58 @@ final class RandomVms {
 
   Command.Builder sync() {
     long claim = claim();
-    HostState.Builder state = HostState.newBuilder().setName(NAME).setStep(STEPS.get(random.nextInt(STEPS.size()))).setClaim(claim).setOwner(owner(claim)).setUid(mostly(vm.uid())).setLastSave(mostly(vm.head())).addAncestors(mostly(vm.head()));
+    HostState.Builder state =
+        HostState.newBuilder()
+            .setName(NAME)
+            .setStep(STEPS.get(random.nextInt(STEPS.size())))
+            .setClaim(claim)
+            .setOwner(owner(claim))
+            .setUid(mostly(vm.uid()))
+            .setLastSave(mostly(vm.head()))
+            .addAncestors(mostly(vm.head()));
     return Command.newBuilder().setSyncVm(SyncVm.newBuilder().setState(state));
   }
 
   Command.Builder force() {
-    return Command.newBuilder().setForceRelease(ForceRelease.newBuilder().setName(NAME).setExpectedHead(mostly(vm.head())).setDirectory(mostly(vm.state.getOwner().getDirectory())).setOwnershipToken(oneIn(2) ? "" : OwnershipTokens.ofRun(claim(), random.nextInt(3))));
+    return Command.newBuilder()
+        .setForceRelease(
+            ForceRelease.newBuilder()
+                .setName(NAME)
+                .setExpectedHead(mostly(vm.head()))
+                .setDirectory(mostly(vm.state.getOwner().getDirectory()))
+                .setOwnershipToken(
+                    oneIn(2) ? "" : OwnershipTokens.ofRun(claim(), random.nextInt(3))));
   }
 
   Command.Builder deleteOrUndelete() {
     return switch (random.nextInt(3)) {
-      case 0 -> Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(NAME).setForce(oneIn(2)));
-      case 1 -> Command.newBuilder().setEraseVm(EraseVm.newBuilder().setName(NAME).setForce(oneIn(2)).setBackendValue(backend()));
+      case 0 ->
+          Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(NAME).setForce(oneIn(2)));
+      case 1 ->
+          Command.newBuilder()
+              .setEraseVm(
+                  EraseVm.newBuilder().setName(NAME).setForce(oneIn(2)).setBackendValue(backend()));
       default -> Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(NAME));
     };
   }
 
   Command.Builder recoverErasure() {
-    Erasure.Builder erasure = Erasure.newBuilder().setName(NAME).setUid(mostly(vm.uid())).setRevision(vm.state.getRevision() - 1 + random.nextInt(4)).setErasedAt(recently());
+    Erasure.Builder erasure =
+        Erasure.newBuilder()
+            .setName(NAME)
+            .setUid(mostly(vm.uid()))
+            .setRevision(vm.state.getRevision() - 1 + random.nextInt(4))
+            .setErasedAt(recently());
     for (String save : seen.vms.of(NAME)) {
       if (!oneIn(3)) {
-        erasure.addLocations(Commands.asset(save).getLocation()).addLocations(Commands.asset(save + ".file").getLocation());
+        erasure
+            .addLocations(Commands.asset(save).getLocation())
+            .addLocations(Commands.asset(save + ".file").getLocation());
       }
     }
-    return Command.newBuilder().setRecoverErasure(RecoverErasure.newBuilder().setErasure(erasure).setBackendValue(backend()));
+    return Command.newBuilder()
+        .setRecoverErasure(
+            RecoverErasure.newBuilder().setErasure(erasure).setBackendValue(backend()));
   }
 
   Command.Builder merge() {
@@ -102,7 +142,14 @@ final class RandomVms {
       return Command.newBuilder().setMergeVm(lastPieces.remove(0));
     }
     ByteString bytes = oneIn(40) ? ByteString.copyFromUtf8("torn") : record().toByteString();
-    MergeVm.Builder merge = MergeVm.newBuilder().setName(NAME).setStoreId(oneIn(40) ? "former" : "").setExpectedSequence(vm.sequence).setChanged(oneIn(2)).setPiece(bytes).setSha256(Hashing.sha256().hashBytes(bytes.toByteArray()).toString());
+    MergeVm.Builder merge =
+        MergeVm.newBuilder()
+            .setName(NAME)
+            .setStoreId(oneIn(40) ? "former" : "")
+            .setExpectedSequence(vm.sequence)
+            .setChanged(oneIn(2))
+            .setPiece(bytes)
+            .setSha256(Hashing.sha256().hashBytes(bytes.toByteArray()).toString());
     if (oneIn(5)) {
       int cut = random.nextInt(bytes.size());
       lastPieces.add(merge.clone().setNumber(1).setPiece(bytes.substring(cut)).build());
@@ -112,8 +159,18 @@ final class RandomVms {
   }
 
   private VmNote record() {
-    VmNote.Builder record = VmNote.newBuilder().setName(NAME).setSequence(vm.sequence + (oneIn(30) ? -1 : 1 + random.nextInt(2000))).addFormerLocations("blobs/former-" + names++);
-    VmRecord.Builder state = record.getRecordBuilder().setManaged(true).setFirstNumber(vm.state.getFirstNumber()).setCreatedAt(oneIn(6) ? recently() : vm.state.getCreatedAt()).addAllEndedClaims(vm.state.getEndedClaimsList());
+    VmNote.Builder record =
+        VmNote.newBuilder()
+            .setName(NAME)
+            .setSequence(vm.sequence + (oneIn(30) ? -1 : 1 + random.nextInt(2000)))
+            .addFormerLocations("blobs/former-" + names++);
+    VmRecord.Builder state =
+        record
+            .getRecordBuilder()
+            .setManaged(true)
+            .setFirstNumber(vm.state.getFirstNumber())
+            .setCreatedAt(oneIn(6) ? recently() : vm.state.getCreatedAt())
+            .addAllEndedClaims(vm.state.getEndedClaimsList());
     state.getOptionsBuilder().setKeep(2);
     if (oneIn(8)) {
       long revision = vm.state.getRevision() + random.nextInt(2);
@@ -137,10 +194,20 @@ final class RandomVms {
   private void addSave(VmNote.Builder record, String id, long number) {
     Asset file = asset(id + ".file", AssetType.ASSET_TYPE_SNAPSHOT_FILE);
     record.addMembersBuilder().setAsset(file);
-    record.addSavesBuilder().setAsset(asset(id, AssetType.ASSET_TYPE_SET)).addMembers(ModelSets.member(file)).getSnapshotBuilder().setVm(NAME).setNumber(number);
+    record
+        .addSavesBuilder()
+        .setAsset(asset(id, AssetType.ASSET_TYPE_SET))
+        .addMembers(ModelSets.member(file))
+        .getSnapshotBuilder()
+        .setVm(NAME)
+        .setNumber(number);
   }
 
   private Asset asset(String id, AssetType type) {
-    return Commands.asset(id).toBuilder().setType(type).setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setCreatedAt(recently()).build();
+    return Commands.asset(id).toBuilder()
+        .setType(type)
+        .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
+        .setCreatedAt(recently())
+        .build();
   }
 }

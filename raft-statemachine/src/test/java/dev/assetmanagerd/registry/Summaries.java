@@ -95,7 +95,8 @@ final class Summaries {
       case STORE_STATE -> "moving " + o.getStoreState().getMoveId();
       case LEASE_PROMISED -> "lease promised";
       case VM_EXPIRED -> "VM expired " + o.getVmExpired().getAssetIdsList();
-      case VM_CHANGED -> o.getVmChanged().getOwnerChanged() ? ModelManagedVm.NEW_OWNER : ModelManagedVm.DONE;
+      case VM_CHANGED ->
+          o.getVmChanged().getOwnerChanged() ? ModelManagedVm.NEW_OWNER : ModelManagedVm.DONE;
       case DIGEST_RECORDED -> "digest recorded";
       case ASSETS_TOUCHED -> "touched " + o.getAssetsTouched().getCount();
       case BLOB_RESERVED -> reserved(o.getBlobReserved());

@@ -92,7 +92,8 @@ record HostErasure(
     if (seen >= erasure.getRevision()) {
       // Usually a later VM, but an outdated registry does not know the VM's last revisions.
       return entry.getAcceptedAt() <= erasure.getErasedAt()
-          && (erasure.getEndedClaimsList().contains(claim) || vms.uidOf(claim).filter(erasure.getUid()::equals).isPresent());
+          && (erasure.getEndedClaimsList().contains(claim)
+              || vms.uidOf(claim).filter(erasure.getUid()::equals).isPresent());
     }
     if (claim == 0) {
       return seen != 0 || (entry.getConflict() && entry.getAcceptedAt() <= erasure.getErasedAt());
@@ -146,10 +147,12 @@ record HostErasure(
         .anyMatch(
             erasure ->
                 erasure.getName().equals(set.getInfo().getVm().getName())
-                    && (set.getInfo().getRevision() < erasure.getRevision() || predates(set, erasure)));
+                    && (set.getInfo().getRevision() < erasure.getRevision()
+                        || predates(set, erasure)));
   }
 
   private boolean predates(KnownSet set, Erasure erasure) {
-    return snapshots.journal().current(set).getMembersList().stream().allMatch(file -> file.getCreatedAt() < erasure.getErasedAt());
+    return snapshots.journal().current(set).getMembersList().stream()
+        .allMatch(file -> file.getCreatedAt() < erasure.getErasedAt());
   }
 }

@@ -50,20 +50,28 @@ final class ErasureOracle {
     requested.stream().filter(site.store::hasErasureOf).forEach(confirmed::add);
     for (String vm : confirmed) {
       VmCalls calls = new VmCalls(site.script, vm);
-      assertThat(calls.undelete(site.node).send().status().getCode()).as("erasure: %s neither exists nor can be undeleted", vm).isEqualTo(Code.NOT_FOUND);
+      assertThat(calls.undelete(site.node).send().status().getCode())
+          .as("erasure: %s neither exists nor can be undeleted", vm)
+          .isEqualTo(Code.NOT_FOUND);
       assertThat(site.store.hasErasureOf(vm)).as("erasure: the store records " + vm).isTrue();
-      Script.awaitAsserted(() -> {
-        List<Path> traces = traces(vm);
-        if (traces.stream().anyMatch(file -> file.startsWith(site.store.current()))) {
-          site.commands.sweep().send(); // the manual leaves blobs that no record names to a sweep
-        }
-        assertThat(traces).as("erasure: the files with data of " + vm).isEmpty();
-      });
+      Script.awaitAsserted(
+          () -> {
+            List<Path> traces = traces(vm);
+            if (traces.stream().anyMatch(file -> file.startsWith(site.store.current()))) {
+              site.commands
+                  .sweep()
+                  .send(); // the manual leaves blobs that no record names to a sweep
+            }
+            assertThat(traces).as("erasure: the files with data of " + vm).isEmpty();
+          });
     }
   }
 
   private List<Path> traces(String vm) throws IOException {
-    List<String> samples = site.oracle.secrets(vm).stream().map(page -> page.substring(0, SAMPLE_BYTES).toString(ISO_8859_1)).toList();
+    List<String> samples =
+        site.oracle.secrets(vm).stream()
+            .map(page -> page.substring(0, SAMPLE_BYTES).toString(ISO_8859_1))
+            .toList();
     List<Path> files = new ArrayList<>(Trees.files(site.store.current()));
     files.addAll(Trees.files(site.node.root.resolve("cache")));
     for (SimulatedHost host : site.hosts) {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.simulation;
 
-import java.util.Map;
 import dev.assetmanagerd.agent.v1.ReportRequest;
 import dev.assetmanagerd.agent.v1.ReportResponse;
 import dev.assetmanagerd.vm.v1.HostState;
@@ -14,6 +13,7 @@ import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;

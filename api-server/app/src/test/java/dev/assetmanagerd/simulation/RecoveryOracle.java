@@ -2,10 +2,10 @@ package dev.assetmanagerd.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.Save;
 import dev.assetmanagerd.vm.v1.Vm;
@@ -80,7 +80,11 @@ final class RecoveryOracle {
     Set<ByteString> image = new HashSet<>();
     Set<ByteString> saved = new HashSet<>();
     for (Entry save : Iterables.filter(saves.values(), save -> save.vm().equals(vm))) {
-      save.content().files().values().forEach(file -> (save.ancestors().isEmpty() ? image : saved).addAll(file.data().values()));
+      save.content()
+          .files()
+          .values()
+          .forEach(
+              file -> (save.ancestors().isEmpty() ? image : saved).addAll(file.data().values()));
     }
     return Sets.difference(saved, image);
   }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.simulation;
 
-import org.awaitility.core.ThrowingRunnable;
 import com.google.common.base.Stopwatch;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
@@ -19,6 +18,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.stream.LongStream;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ThrowingRunnable;
 
 /**
  * The random choices and the log of one round. The seed decides the steps and the bytes. It does
@@ -121,7 +121,13 @@ final class Script {
 
   /** For checks that cost too much to be repeated quickly. */
   static void awaitAsserted(ThrowingRunnable check) {
-    Awaitility.await().pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(400)).atMost(PATIENCE).untilAsserted(check);
+    Awaitility.await()
+        .pollInSameThread()
+        .dontCatchUncaughtExceptions()
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofMillis(400))
+        .atMost(PATIENCE)
+        .untilAsserted(check);
   }
 
   static void await(String what, Callable<Boolean> condition) {

@@ -101,7 +101,8 @@ final class SimulatedStore {
   }
 
   boolean hasErasureOf(String vm) {
-    return Trees.files(current().resolve(".notes/erased")).stream().anyMatch(file -> file.getFileName().toString().matches(vm + "@\\d+"));
+    return Trees.files(current().resolve(".notes/erased")).stream()
+        .anyMatch(file -> file.getFileName().toString().matches(vm + "@\\d+"));
   }
 
   Set<String> missing(Set<String> blobs) {

@@ -2,11 +2,9 @@ package dev.assetmanagerd.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.Set;
-import java.util.HashSet;
-import dev.assetmanagerd.vm.v1.HostState;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.Save;
@@ -16,8 +14,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** One VM of the recovery simulation, and what its caller and its operator do with it. */
 final class SiteVm {
@@ -91,7 +91,10 @@ final class SiteVm {
             response.getOwnershipToken(),
             oracle.content(lastSave));
     // A host that was rolled back may continue with a claim that it has given up since.
-    release = claims.add(guest.token.substring(0, guest.token.indexOf('-'))) ? Release.NONE : Release.VALID;
+    release =
+        claims.add(guest.token.substring(0, guest.token.indexOf('-')))
+            ? Release.NONE
+            : Release.VALID;
   }
 
   /** Needs no cluster. */
@@ -146,7 +149,9 @@ final class SiteVm {
     }
     boolean owned = isOwner(listed(node).getVm());
     if (!tryToSave().isOk()) {
-      assertThat(owned && isOwner(listed(node).getVm())).as("the owner's save is rejected").isFalse();
+      assertThat(owned && isOwner(listed(node).getVm()))
+          .as("the owner's save is rejected")
+          .isFalse();
     }
     var await = calls.await(guest.host);
     var unused = await.end(await.begin(BRIEFLY));
@@ -175,13 +180,18 @@ final class SiteVm {
     HostState claim = guest.host.link.reportedClaims.get(calls.name());
     assertThat(claim).as("guarantee 3: a host keeps a claim that nobody has released").isNotNull();
     long since = claim.getOwner().getSince();
-    Script.awaitAsserted(() -> {
-      Vm vm = listed(node).getVm();
-      // Times are in seconds, and the cluster takes the same second for a later one.
-      boolean movedOn = vm.getOwner().getSince() >= since
-          || (vm.getHead().getCreatedAt() >= since && !List.of(claim.getLastSave(), lastSave).contains(vm.getHead().getId()));
-      assertThat(isOwner(vm) || movedOn || !vm.hasHead()).as("guarantee 3: the host gets its VM back").isTrue();
-    });
+    Script.awaitAsserted(
+        () -> {
+          Vm vm = listed(node).getVm();
+          // Times are in seconds, and the cluster takes the same second for a later one.
+          boolean movedOn =
+              vm.getOwner().getSince() >= since
+                  || (vm.getHead().getCreatedAt() >= since
+                      && !List.of(claim.getLastSave(), lastSave).contains(vm.getHead().getId()));
+          assertThat(isOwner(vm) || movedOn || !vm.hasHead())
+              .as("guarantee 3: the host gets its VM back")
+              .isTrue();
+        });
   }
 
   void hostRolledBack(SimulatedHost host) {

@@ -143,9 +143,7 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
     /** A host must learn that its claim is over, although the VM is another's now. */
     @SuppressWarnings("unchecked") // the request is that of SyncVm
     private void tellOfEnd(HostState state) {
-      ClaimHistory history =
-          registry.readLocal(
-              view -> view.snapshots().vms().history(state.getName(), state.getClaim()));
+      ClaimHistory history = registry.readLocal(view -> view.snapshots().vms().history(state));
       sendHeaders(new Metadata());
       sendMessage((S) SyncVmResponse.newBuilder().setHistory(history).build());
       cutOff(Status.OK.asRuntimeException());

@@ -14,6 +14,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Merges two states of a VM. A state replaces its ancestors. If neither descends from the other,
@@ -44,8 +46,8 @@ final class RecordMerge {
             .setSequence(ancestry.latest().getSequence())
             .clearAncestry()
             .addAllAncestry(ancestry.stored());
-    VmRecord.Builder vm = merged.getRecordBuilder();
-    for (long claim : Lists.reverse(loser.getRecord().getEndedClaimsList())) {
+    VmRecord.Builder vm = merged.getRecordBuilder().clearEndedClaims();
+    for (long claim : Lists.reverse(endedClaims(winner.getRecord(), loser.getRecord()))) {
       if (claim != vm.getClaim() || !choice.ours()) {
         VmRows.endClaim(vm, claim);
       }
@@ -71,6 +73,19 @@ final class RecordMerge {
         merged.build(),
         other,
         save -> (inherits && isCheckpoint(save)) || !hasSeen(winner, save, loser));
+  }
+
+  /** The latest first. A VM remembers only a few, so the two sides take turns. */
+  private static List<Long> endedClaims(VmRecord one, VmRecord other) {
+    return IntStream.range(0, Math.max(one.getEndedClaimsCount(), other.getEndedClaimsCount()))
+        .boxed()
+        .flatMap(
+            age ->
+                Stream.of(one, other)
+                    .filter(vm -> age < vm.getEndedClaimsCount())
+                    .map(vm -> vm.getEndedClaims(age)))
+        .distinct()
+        .toList();
   }
 
   private static String uid(VmNote state) {

@@ -106,7 +106,7 @@ final class SnapshotFields {
     VmRows vms = view.snapshots().vms();
     if (command.getClaim() != 0
         && !vms.get(name).hasOwner()
-        && !vms.history(name, command.getClaim()).getEnded()) {
+        && !vms.get(name).getEndedClaimsList().contains(command.getClaim())) {
       // A recovery may still restore this claim, so the save waits on its host, as in an outage.
       return CheckSnapshotResponse.getDefaultInstance();
     }

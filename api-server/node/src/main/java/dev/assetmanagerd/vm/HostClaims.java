@@ -8,7 +8,6 @@ import dev.assetmanagerd.fleet.Fleet;
 import dev.assetmanagerd.host.prefetch.HostSelector;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.SyncVm;
-import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.VmRows;
@@ -79,8 +78,12 @@ public final class HostClaims {
   }
 
   private boolean isUnknown(HostState claim) {
-    VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(claim.getName()));
-    return vm.getClaim() != claim.getClaim() && !vm.getEndedClaimsList().contains(claim.getClaim());
+    return registry.readLocal(
+        view -> {
+          VmRows vms = view.snapshots().vms();
+          return vms.get(claim.getName()).getClaim() != claim.getClaim()
+              && !vms.history(claim).getEnded();
+        });
   }
 
   /** Returns whether the claim holds afterwards. */

@@ -53,7 +53,7 @@ public record OwnerService(
           }
           SyncVm.Builder sync =
               SyncVm.newBuilder()
-                  .setState(state)
+                  .setState(state.toBuilder().clearHeldEpoch().clearHeldSequence())
                   .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
                   .setConfined(confinesVms);
           if (state.getStep() == HostState.Step.STEP_CLAIM

@@ -189,8 +189,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
   /** Answers a host. */
   public SyncVmResponse forHost(HostState state) {
     String name = state.getName();
-    SyncVmResponse.Builder response =
-        SyncVmResponse.newBuilder().setHistory(rows().history(name, state.getClaim()));
+    SyncVmResponse.Builder response = SyncVmResponse.newBuilder().setHistory(rows().history(state));
     // A VM may have thousands of checkpoints, and only an adoption shows their size to a caller.
     List<String> saves =
         state.getStep() == HostState.Step.STEP_ADOPT

@@ -104,6 +104,21 @@ class RecordMergeTest {
   }
 
   @Test
+  void vmThatHasRunOftenRemembersTheLatestReleasesOfBothSides() {
+    VmNote old =
+        changed(
+            BASE,
+            THEIRS,
+            vm -> IntStream.range(100, 140).forEach(claim -> VmRows.endClaim(vm, claim)));
+    VmNote ours =
+        changed(old, OURS, vm -> List.of(1, 2).forEach(claim -> VmRows.endClaim(vm, claim)));
+    VmNote theirs = changed(old, THEIRS, vm -> VmRows.endClaim(vm, 3));
+
+    assertThat(RecordMerge.merge(ours, theirs, false).getRecord().getEndedClaimsList())
+        .startsWith(2L, 3L, 1L, 139L);
+  }
+
+  @Test
   void deletionOnlyAppliesToSavesThatItKnew() {
     assertThat(merged(deleted(BASE, OURS), claimed(BASE, THEIRS))).isEqualTo("[]");
     assertThat(merged(deleted(BASE, OURS), saved(BASE, THEIRS, "late")))

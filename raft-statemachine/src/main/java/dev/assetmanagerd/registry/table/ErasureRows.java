@@ -150,7 +150,8 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** Revisions start again in a new cluster, so they alone cannot identify a VM. */
   public static boolean covers(Erasure erasure, VmRecord vm) {
-    return (erasure.getUid().isEmpty() || erasure.getUid().equals(VmRows.uid(erasure.getName(), vm)))
+    return (erasure.getUid().isEmpty()
+            || erasure.getUid().equals(VmRows.uid(erasure.getName(), vm)))
         && vm.getFirstNumber() < erasure.getRevision()
         && vm.getRevision() <= erasure.getRevision()
         && vm.getCreatedAt() <= erasure.getErasedAt();

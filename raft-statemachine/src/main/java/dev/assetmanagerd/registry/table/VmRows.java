@@ -11,11 +11,13 @@ import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.prefetch.v1.PendingVm;
+import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
+import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.Owner;
 import dev.assetmanagerd.vm.v1.PendingSave;
@@ -259,12 +261,22 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return VmText.uid(name, vm.getFirstNumber(), vm.getCreatedAt());
   }
 
-  /** What this registry remembers of a claim. */
-  public ClaimHistory history(String name, long claim) {
+  /** What this registry remembers of a host's claim. */
+  public ClaimHistory history(HostState state) {
+    String name = state.getName();
     VmRecord vm = get(name);
+    Ancestry ancestry = notes().ancestry().of(name);
+    boolean truncated = vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS;
+    // If the VM descends from a state in which the claim held, then the registry has seen its end.
+    boolean forgotten =
+        truncated
+            && vm.getClaim() != state.getClaim()
+            && state.getHeldEpoch() != 0
+            && ancestry.includes(Ancestry.version(state.getHeldEpoch(), state.getHeldSequence()));
     return ClaimHistory.newBuilder()
-        .setEnded(vm.getEndedClaimsList().contains(claim))
-        .setTruncated(vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS)
+        .setEnded(forgotten || vm.getEndedClaimsList().contains(state.getClaim()))
+        .setTruncated(truncated)
+        .setEpoch(ancestry.versions().isEmpty() ? 0 : ancestry.latest().getEpoch())
         .setRegistry(notes().owner().map(StoreOwner::getMarker).orElse(""))
         .setSequence(notes().state(name).map(NoteRows.State::sequence).orElse(0L))
         .setFirstRevision(vm.getDeletedRevision())

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.catalog;
 
-import com.google.common.collect.ListMultimap;
-import com.google.common.collect.Multimaps;
 import com.google.common.collect.Collections2;
+import com.google.common.collect.ListMultimap;
 import com.google.common.collect.Maps;
+import com.google.common.collect.Multimaps;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
@@ -381,8 +381,11 @@ public final class OfflineCatalog {
     Predicate<KnownAsset> erased =
         known ->
             checksums.contains(known.getAsset().getChecksum())
-                || byName.get(known.getSnapshot().getVm().getName()).stream().anyMatch(erasure ->
-                    known.getSnapshot().getRevision() < erasure.getRevision() || known.getAsset().getCreatedAt() < erasure.getErasedAt());
+                || byName.get(known.getSnapshot().getVm().getName()).stream()
+                    .anyMatch(
+                        erasure ->
+                            known.getSnapshot().getRevision() < erasure.getRevision()
+                                || known.getAsset().getCreatedAt() < erasure.getErasedAt());
     assets.snapshots().stream().filter(erased).toList().forEach(this::forget);
     version += missing.all().removeIf(erased) ? 1 : 0;
   }

@@ -28,10 +28,12 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
   record Verdict(Standing standing, SyncVmResponse answer) {}
 
   HostState message(Claim claim, HostState.Step step) {
-    boolean supportsRuns = claim.getGrant().getHistory().getSupportsRuns();
+    ClaimHistory held = claim.getGrant().getHistory();
     return HostState.newBuilder()
         .setName(claim.getName())
         .setClaim(claim.getId())
+        .setHeldEpoch(held.getEpoch())
+        .setHeldSequence(held.getEpoch() == 0 ? 0 : held.getSequence())
         .setStep(step)
         .setLastSave(step == HostState.Step.STEP_RELEASE ? claim.getLastSave() : "")
         .setOwner(
@@ -39,7 +41,7 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
                 .setHost(host)
                 .setDirectory(claim.getDirectory().getPath())
                 .setReleasing(claim.getState() == Claim.State.STATE_RELEASING)
-                .setRun(supportsRuns ? claim.getRun() : 0))
+                .setRun(held.getSupportsRuns() ? claim.getRun() : 0))
         .build();
   }
 
@@ -98,8 +100,10 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
     ClaimHistory then = claim.getGrant().getHistory();
     ClaimHistory now = answer.getHistory();
     // The registry that granted a claim has seen its end, even if it has forgotten that since.
+    // With an epoch the node decides that, because it can also rule out a rollback.
     boolean forgotten =
-        now.getTruncated()
+        then.getEpoch() == 0
+            && now.getTruncated()
             && now.getRegistry().equals(then.getRegistry())
             && now.getSequence() > then.getSequence();
     return now.getEnded() || forgotten || !answer.hasHistory(); // older nodes cannot tell
@@ -119,6 +123,7 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
     if (answer.getOwns()
         && answer.hasHistory()
         && (!now.getRegistry().equals(grant.getHistory().getRegistry())
+            || now.getEpoch() != grant.getHistory().getEpoch()
             || now.getSupportsRuns() != grant.getHistory().getSupportsRuns())) {
       grant.setHistory(now);
     }

@@ -184,6 +184,21 @@ class ClaimProtocolTest extends OwnershipFixture {
   }
 
   @Test
+  void claimThatARollbackHasLostIsRestoredHoweverOftenTheVmHasRun() throws IOException {
+    cluster.history.setEpoch(7);
+    Claim claim = prepare("/a");
+    cluster.forgetOwner();
+    cluster.history.setTruncated(true).setEpoch(9).setSequence(11);
+
+    ownership.confirm("vm");
+
+    assertThat(cluster.claim).isEqualTo(claim.getId());
+    assertThat(ownership.activeClaims(1).values())
+        .map(state -> state.getHeldEpoch() + "@" + state.getHeldSequence())
+        .containsExactly("9@11");
+  }
+
+  @Test
   void saveWithoutAStoredClaimWaitsUnlessTheClusterMayHaveForgottenIt() throws Exception {
     prepare("/a");
     Publication save = save("s1", false);
