@@ -135,9 +135,7 @@ record HostErasure(
         .forEach(set -> files.addAll(journal.current(set).getVariant().getFilesList()));
     for (SetFile file : files) {
       names.addAll(Manifests.checksums(file));
-      if (file.hasPack()) {
-        names.add(SetFiles.nameOf(file).hex());
-      }
+      names.addAll(SetFiles.derivedNames(file));
     }
     return names;
   }

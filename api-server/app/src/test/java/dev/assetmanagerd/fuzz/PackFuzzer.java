@@ -1,12 +1,15 @@
 package dev.assetmanagerd.fuzz;
 
 import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.LayeredPack;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Optional;
+import java.util.Collections;
+import java.util.List;
 
 /** Any bytes are a pack, or are refused as a damaged one. */
 public final class PackFuzzer {
@@ -17,11 +20,14 @@ public final class PackFuzzer {
     Path target = Files.createTempFile("fuzz", ".plain");
     try {
       SetFile header = Packs.describe(pack);
-      Packs.expand(
-          header,
-          pack,
-          Optional.of(pack).filter(any -> !header.getPack().getBaseChecksum().isEmpty()),
-          target);
+      int depth =
+          LayeredPack.read(pack)
+              .map(LayeredPack::depth)
+              .orElse(header.getPack().getBaseChecksum().isEmpty() ? 0 : 1);
+      // The input also stands for each member below it.
+      List<Path> members = Collections.nCopies(Math.min(depth, 3) + 1, pack);
+      var unused = Layers.ofPack(members).data();
+      Packs.expand(header, members, target);
     } catch (BadPackException expected) {
       // Any other exception is a finding.
     } finally {

@@ -366,10 +366,10 @@ class VmSettingsTest extends SnapshotFixture {
         Files.createLink(
             vm(agent, "vm/" + SettingsFile.NAME), vm(agent, "other/" + SettingsFile.NAME));
 
-    assertThat(VmFixture.prepareVm(agent, "linking", "vm", "").body())
-        .contains("failed_precondition", "hard links");
+    ok(VmFixture.prepareVm(agent, "linking", "vm", ""));
+    assertThat(Files.getAttribute(link, "unix:nlink")).isEqualTo(2);
 
-    ok(VmFixture.prepareVm(agent, "linking", "vm", ", 'replaceSettings': true"));
+    ok(VmFixture.prepareVm(agent, "linking", "vm", ", 'settings': {'hostname': 'linking'}"));
     assertThat(link).content().doesNotContain(SECRET);
   }
 

@@ -108,7 +108,9 @@ public record PageScan(Layers source, Optional<PageTable> known, Optional<Path> 
           dataBytes.get(),
           digest,
           source.isPartial() ? OptionalInt.empty() : OptionalInt.of(sums.crc()),
-          table == null ? Optional.empty() : Optional.of(table.finish(size, digest)));
+          table == null
+              ? Optional.empty()
+              : Optional.of(table.finish(size, dataBytes.get(), digest)));
     }
   }
 

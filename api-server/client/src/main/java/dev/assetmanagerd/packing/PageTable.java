@@ -22,16 +22,16 @@ import org.jspecify.annotations.Nullable;
  * version of that file can be packed or verified by hashing only what has changed.
  *
  * <p>It has a magic number, the key of its fingerprints, a row for each segment with data, an end
- * mark, and then the file's size, its digest, and the CRC32C of all that. Every use reads it to its
- * end, and fails there if it is damaged.
+ * mark, and then the file's sizes, its digest, and the CRC32C of all that. Every use reads it to
+ * its end, and fails there if it is damaged.
  *
  * @param sizeBytes of the file that it describes
  * @param digest the tree digest of that file
  */
-public record PageTable(Path path, long sizeBytes, String digest) {
+public record PageTable(Path path, long sizeBytes, long dataBytes, String digest) {
   private static final long MAGIC = 0x414d5441424c310aL; // "AMTABL1\n"
   private static final int DIGEST_BYTES = 32;
-  private static final int TRAILER_BYTES = Long.BYTES + DIGEST_BYTES + Integer.BYTES;
+  private static final int TRAILER_BYTES = 2 * Long.BYTES + DIGEST_BYTES + Integer.BYTES;
   private static final int BUFFER_BYTES = 128 << 10;
 
   public static PageTable open(Path path) throws IOException {
@@ -44,7 +44,8 @@ public record PageTable(Path path, long sizeBytes, String digest) {
     return new PageTable(
         path,
         trailer.getLong(0),
-        HexFormat.of().formatHex(trailer.array(), Long.BYTES, Long.BYTES + DIGEST_BYTES));
+        trailer.getLong(Long.BYTES),
+        HexFormat.of().formatHex(trailer.array(), 2 * Long.BYTES, 2 * Long.BYTES + DIGEST_BYTES));
   }
 
   /** The largest size of the table of a file. */
@@ -87,6 +88,7 @@ public record PageTable(Path path, long sizeBytes, String digest) {
         long number = in.readLong();
         if (number == END) {
           require(in.readLong() == table.sizeBytes());
+          require(in.readLong() == table.dataBytes());
           require(HexFormat.of().formatHex(in.readNBytes(DIGEST_BYTES)).equals(table.digest()));
           int computed = (int) crc.getValue();
           require(in.readInt() == computed);
@@ -140,9 +142,10 @@ public record PageTable(Path path, long sizeBytes, String digest) {
       out.write(ByteBuffer.wrap(bytes));
     }
 
-    WrittenFile finish(long sizeBytes, String digest) throws IOException {
+    WrittenFile finish(long sizeBytes, long dataBytes, String digest) throws IOException {
       write(Longs.toByteArray(Segments.END));
       write(Longs.toByteArray(sizeBytes));
+      write(Longs.toByteArray(dataBytes));
       write(HexFormat.of().parseHex(digest));
       write(Ints.toByteArray((int) crc.getValue()));
       return out.finish();

@@ -18,6 +18,8 @@ import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PacksTest {
   @TempDir Path directory;
@@ -110,9 +112,10 @@ class PacksTest {
         .hasMessageContaining("more than its 4096 bytes");
   }
 
-  @Test
-  void packThatAnotherProgramHasMadeByTheManualExpands() throws IOException {
-    Path pack = Path.of("../app/src/test/resources/fuzz/PackFuzzer/one-page");
+  @ParameterizedTest
+  @ValueSource(strings = {"one-page", "one-layer"})
+  void packThatAnotherProgramHasMadeByTheManualExpands(String name) throws IOException {
+    Path pack = Path.of("../app/src/test/resources/fuzz/PackFuzzer", name);
     Path target = file(new byte[0]);
 
     Packs.expand(Packs.describe(pack), pack, Optional.empty(), target);

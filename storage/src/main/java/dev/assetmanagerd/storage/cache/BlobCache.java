@@ -323,7 +323,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  /** Like {@link #verify}, but it only compares a CRC if it has one. */
+  @Override
   public boolean verifyQuickly(Sha256 digest) throws IOException {
     Optional<CacheEntry> there = contents.hold(digest, true);
     try {

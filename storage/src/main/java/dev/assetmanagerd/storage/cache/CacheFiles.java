@@ -8,6 +8,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.LockFile;
+import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -54,6 +55,7 @@ final class CacheFiles implements AutoCloseable {
   private final Path quarantine;
   private volatile LockFile lockFile;
   private boolean closed;
+  private volatile boolean canClone;
   private final AtomicLong names = new AtomicLong();
 
   private CacheFiles(Path root, LockFile lockFile) {
@@ -126,7 +128,10 @@ final class CacheFiles implements AutoCloseable {
   /** A full disk passes, because only a running process can upload and evict what fills it. */
   private void probe() throws IOException {
     Path probe = partial.resolve("probe");
+    Path clone = partial.resolve("clone");
     try {
+      Files.createFile(probe);
+      canClone = Reflink.ofPlatform().tryClone(probe, clone);
       Files.writeString(probe, "probe");
     } catch (IOException e) {
       if (DiskFailure.of(e, root, 0) != DiskFailure.NO_SPACE) {
@@ -135,6 +140,7 @@ final class CacheFiles implements AutoCloseable {
       log.warn("The disk of the cache {} is full", root);
     } finally {
       Files.deleteIfExists(probe);
+      Files.deleteIfExists(clone);
     }
   }
 
@@ -143,6 +149,10 @@ final class CacheFiles implements AutoCloseable {
     for (Path file : DurableFiles.list(partial, "*")) {
       Files.deleteIfExists(file); // after a reload, the previous process may still be cleaning up
     }
+  }
+
+  boolean canClone() {
+    return canClone;
   }
 
   CacheIndex index() {

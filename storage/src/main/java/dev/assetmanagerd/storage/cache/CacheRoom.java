@@ -3,12 +3,16 @@ package dev.assetmanagerd.storage.cache;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.Extents;
+import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseCrc;
+import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
@@ -18,6 +22,9 @@ import java.util.function.Function;
  * all files that nobody holds. Closing it deletes nothing. Thread-safe.
  */
 public final class CacheRoom implements AutoCloseable {
+  private static final long FEW_EXTENTS = 16_384;
+  private static final long MIN_MEAN_EXTENT_BYTES = 32 << 10;
+
   private final CacheFiles files;
   private final CacheContents contents;
   private final CacheSpace space;
@@ -100,6 +107,25 @@ public final class CacheRoom implements AutoCloseable {
     reserved.add(all);
   }
 
+  /** Whether the cache's file system has reflinks. */
+  public boolean canClone() {
+    return files.canClone();
+  }
+
+  /**
+   * Like {@link #newFile}, but it is a reflink that the caller wants to patch. Each patch adds
+   * extents, so at some point this declines, and the caller writes a contiguous file.
+   */
+  public Optional<Path> newClone(Path source) throws IOException {
+    long extents = Extents.count(source);
+    if (extents > FEW_EXTENTS && extents * MIN_MEAN_EXTENT_BYTES > SparseFiles.dataBytes(source)) {
+      return Optional.empty();
+    }
+    Path clone = newFile();
+    Files.delete(clone);
+    return Reflink.ofPlatform().tryClone(source, clone) ? Optional.of(clone) : Optional.empty();
+  }
+
   /** Creates a file, which the next start deletes. */
   public Path newFile() throws IOException {
     return files.newPartial();
@@ -113,6 +139,13 @@ public final class CacheRoom implements AutoCloseable {
    */
   public synchronized LocalBlob adopt(
       Path file, Sha256 name, String sparseDigest, int crc, boolean secret) throws IOException {
+    return adopt(file, name, sparseDigest, OptionalInt.of(crc), secret);
+  }
+
+  /** The same for a file that the caller may not have read as a whole. */
+  public synchronized LocalBlob adopt(
+      Path file, Sha256 name, String sparseDigest, OptionalInt crc, boolean secret)
+      throws IOException {
     Path link = files.newPartial();
     Files.delete(link);
     Reservation none = contents.exchange(List.of(), 0);
@@ -125,7 +158,7 @@ public final class CacheRoom implements AutoCloseable {
       DurableFiles.discard(link);
       throw e;
     }
-    entry.crc = OptionalInt.of(crc);
+    entry.crc = crc;
     resize(Math.max(0, bytes() - entry.usedBytes));
     return holder.apply(entry);
   }

@@ -61,6 +61,9 @@ public interface LocalBlobs {
    */
   boolean verify(Sha256 digest) throws IOException;
 
+  /** Like {@link #verify}, but it only compares a CRC if it has one. */
+  boolean verifyQuickly(Sha256 digest) throws IOException;
+
   /**
    * Like {@link #verify}, but quick enough for a VM to wait: it compares a CRC if it has one, and
    * skips a large file that it has just read.

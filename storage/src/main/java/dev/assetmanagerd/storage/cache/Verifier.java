@@ -4,7 +4,7 @@ import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.LinkOption;
@@ -102,14 +102,16 @@ final class Verifier {
 
   private boolean hasItsBytes(CacheEntry entry, String sparseDigest, ByteSink seen)
       throws IOException {
-    Digests digests = Digests.toVerify(sparseDigest);
-    SparseReader.copy(
-        files.path(entry.digest),
-        0,
-        Long.MAX_VALUE,
-        seen.andThen(digests),
-        LinkOption.NOFOLLOW_LINKS);
-    return digests.finish().matches(entry.digest.hex(), sparseDigest);
+    return ContentDigests.matches(
+        sink ->
+            SparseReader.copy(
+                files.path(entry.digest),
+                0,
+                Long.MAX_VALUE,
+                seen.andThen(sink),
+                LinkOption.NOFOLLOW_LINKS),
+        entry.digest.hex(),
+        sparseDigest);
   }
 
   /** Returns whether the process or the host lacks resources, which says nothing about the file. */

@@ -43,6 +43,10 @@ public record DiskStat(long type, long inodes, long freeInodes) {
     return type == EXT || type == XFS || type == BTRFS;
   }
 
+  boolean isXfs() {
+    return type == XFS;
+  }
+
   /** Whether this kind of file system never has reflinks. */
   boolean lacksReflinks() {
     return type == EXT;

@@ -32,6 +32,8 @@ public final class LibC {
 
   public native int ioctl(int fd, NativeLong request, int argument);
 
+  public native int fcntl(int fd, int command, int argument);
+
   public native long lseek(int fd, long offset, int whence) throws LastErrorException;
 
   public native int sync_file_range(int fd, long offset, long length, int flags)

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.storage.file.Buffers;
+import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -14,13 +15,13 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.PriorityQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntToLongFunction;
 
 /**
@@ -65,38 +66,52 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     };
   }
 
-  static List<Part> inPlace(List<Data> ranges) {
+  private static List<Part> inPlace(List<Data> ranges) {
     return parts(ranges, index -> ranges.get(index).start());
   }
 
-  /**
-   * Creates the copy, and compares it. Returns its CRC; empty if a source has changed.
-   *
-   * @param sources together have each byte of the ranges once
-   */
-  OptionalInt createFrom(Map<Path, List<Part>> sources) throws IOException {
-    SparseCrc crc = new SparseCrc();
-    Files.createFile(path, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
-    ByteBuffer copied = Buffers.take();
-    AtomicBoolean same = new AtomicBoolean(true);
-    try (RandomAccessFile out = new RandomAccessFile(path.toFile(), "rw")) {
-      out.setLength(Diffs.bytes(ranges));
-      transfer(sources, (bytes, at) -> SparseFiles.write(out.getChannel(), bytes, at));
+  /** Whether it has every page either completely or not at all. */
+  public boolean hasWholePages() {
+    return ranges.stream()
+        .allMatch(
+            range ->
+                range.start() % SparseFiles.BLOCK_BYTES == 0
+                    && (range.end() % SparseFiles.BLOCK_BYTES == 0 || range.end() == sizeBytes));
+  }
 
+  /**
+   * Copies these ranges into a new file, and reads them again. Returns the CRC of the copy; empty
+   * if they have changed meanwhile.
+   *
+   * @param earlier gives its other ranges to the copy, too
+   */
+  public OptionalInt copyTo(Path target, Optional<DiffCopy> earlier) throws IOException {
+    Map<Path, List<Part>> sources = new HashMap<>(Map.of(path, inPlace(ranges)));
+    if (earlier.isPresent()) {
+      sources.put(earlier.get().path(), earlier.get().partsOutside(ranges));
+    }
+    SparseCrc copied = new SparseCrc();
+    Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
+    try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
+        EarlyFlush flush = new EarlyFlush(target)) {
+      out.setLength(
+          Diffs.bytes(Diffs.union(ranges, earlier.map(DiffCopy::ranges).orElse(List.of()))));
       transfer(
           sources,
           (bytes, at) -> {
-            Diffs.fill(out.getChannel().position(at), copied.clear().limit(bytes.remaining()));
-            same.compareAndSet(true, copied.flip().equals(bytes));
-            crc.write(bytes);
+            copied.write(bytes.duplicate());
+            SparseFiles.write(out.getChannel(), bytes, at);
+            flush.wrote(at, bytes.limit());
           });
     }
-    Buffers.giveBack(copied);
-    return same.get() ? OptionalInt.of(crc.finish()) : OptionalInt.empty();
+    SparseCrc again = new SparseCrc();
+    transfer(sources, (bytes, at) -> again.write(bytes));
+    int crc = copied.finish();
+    return crc == again.finish() ? OptionalInt.of(crc) : OptionalInt.empty();
   }
 
   /** Says where the copy has some of its bytes. */
-  List<Part> partsOutside(List<Data> others) throws IOException {
+  private List<Part> partsOutside(List<Data> others) throws IOException {
     List<Part> found = new ArrayList<>();
     List<Part> parts = parts();
     int next = 0;

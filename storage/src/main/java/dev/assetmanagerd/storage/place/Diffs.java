@@ -35,6 +35,9 @@ public final class Diffs {
 
   /** Returns the parts that are in either list. */
   public static List<Data> union(List<Data> some, List<Data> others) {
+    if (others.isEmpty()) {
+      return some;
+    }
     List<Data> all = new Ranges();
     List<Data> added = without(others, some);
     for (int i = 0, j = 0; i < some.size() || j < added.size(); ) {

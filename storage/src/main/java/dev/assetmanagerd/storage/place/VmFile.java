@@ -1,9 +1,11 @@
 package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.sun.jna.LastErrorException;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.BlockSink;
+import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
@@ -22,9 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -38,6 +38,11 @@ import org.jspecify.annotations.Nullable;
 public final class VmFile {
   /** Others report holes as data, or written zeros as holes. */
   private static final Set<String> EXACT_HOLES = Set.of("ext4", "xfs", "btrfs");
+
+  private static final int F_SETSIG = 10;
+  private static final int F_SETLEASE = 1024;
+  private static final int F_WRLCK = 1;
+  private static final int SIGURG = 23;
 
   private final HeldPath held;
   private final Inode inode;
@@ -140,7 +145,9 @@ public final class VmFile {
     try (FileChannel file = FileChannel.open(held.path())) {
       file.force(false);
     }
-    PageCache.drop(held.path());
+    if (!Extents.areAllWritten(held.path())) {
+      PageCache.drop(held.path());
+    }
     data = SparseFiles.findExactData(held.path());
     exactHoles = true;
   }
@@ -150,9 +157,12 @@ public final class VmFile {
    * possible.
    */
   public boolean linkTo(Path target) {
+    return (LinkedBlobs.isLinkable(inode) || SecretBlobs.isSecret(inode)) && link(target);
+  }
+
+  private boolean link(Path target) {
     LibC libC = LibC.INSTANCE;
     return libC != null
-        && (LinkedBlobs.isLinkable(inode) || SecretBlobs.isSecret(inode))
         && libC.linkat(
                 LibC.AT_FDCWD,
                 held.path().toString(),
@@ -230,23 +240,45 @@ public final class VmFile {
     return new DiffCopy(held.path(), data(), sizeBytes());
   }
 
+  /** About the number of ranges that {@link #data} will have, without the memory for them. */
+  public long extents() {
+    return Extents.count(held.path());
+  }
+
   /**
-   * Creates a {@link DiffCopy}, and returns the CRC of the copy.
-   *
-   * @param own the ranges to take from this file
-   * @param earlier gives its other ranges to the copy, too
+   * Gives a VM's disk a second name, so that the VM's next run can have it. Returns false unless it
+   * already belongs to that run's user, has no other name, and is certainly neither open nor
+   * mapped: a VMM of the last run must not be able to write to it.
    */
-  public int copyRangesTo(Path target, List<Data> own, Optional<DiffCopy> earlier)
-      throws IOException {
-    Map<Path, List<DiffCopy.Part>> sources = new HashMap<>();
-    sources.put(held.path(), DiffCopy.inPlace(own));
-    if (earlier.isPresent()) {
-      sources.put(earlier.get().path(), earlier.get().partsOutside(own));
+  public boolean linkIfUnused(Path target, Optional<FileOwner> owner) {
+    return !hasOtherLinks()
+        && isWritable()
+        && uid() == owner.map(FileOwner::uid).orElse(Inode.ownUid())
+        && isUnused()
+        && link(target);
+  }
+
+  /**
+   * Whether no process has it open or mapped. Only then does the kernel grant a write lease, which
+   * for another user's file takes CAP_LEASE.
+   */
+  public boolean isUnused() {
+    LibC libC = LibC.INSTANCE;
+    if (libC == null) {
+      return false;
     }
-    return new DiffCopy(
-            target, Diffs.union(own, earlier.map(DiffCopy::ranges).orElse(List.of())), sizeBytes())
-        .createFrom(sources)
-        .orElseThrow(this::changed);
+    int fd = -1;
+    try {
+      fd = libC.open(held.path().toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
+      // Opening a leased file signals the holder. The default, SIGIO, would end this process.
+      return libC.fcntl(fd, F_SETSIG, SIGURG) == 0 && libC.fcntl(fd, F_SETLEASE, F_WRLCK) == 0;
+    } catch (LastErrorException e) {
+      return false;
+    } finally {
+      if (fd >= 0) {
+        libC.close(fd);
+      }
+    }
   }
 
   /** Call it when all files of the VM are copied. */

@@ -23,7 +23,6 @@ import dev.assetmanagerd.host.prepare.CopiesAhead;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.SpareFiles;
@@ -214,8 +213,7 @@ public final class HostImages
                 checksum ->
                     catalog.set(asset.getId()).stream()
                         .flatMap(set -> Manifests.files(set.manifest()).stream())
-                        .filter(SetFile::hasPack)
-                        .map(file -> SetFiles.nameOf(file).hex())
+                        .flatMap(file -> SetFiles.derivedNames(file).stream())
                         .toList());
     return Stream.concat(Stream.of(asset.getChecksum()), expanded.stream());
   }

@@ -30,6 +30,11 @@ import java.util.function.ToLongFunction;
 record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
     implements SavePipeline.Admission {
   @Override
+  public boolean acceptsLayers() {
+    return assets.cluster().nodes().acceptsLayers();
+  }
+
+  @Override
   public SavePipeline.Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes) {
     try {
       return new SavePipeline.Verdict(

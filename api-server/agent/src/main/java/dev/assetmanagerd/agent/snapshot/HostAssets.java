@@ -23,6 +23,7 @@ import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.host.prepare.AssetSource.Newest;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -67,13 +68,27 @@ public record HostAssets(
 
     @Override
     public LocalBlob hold(String name) throws IOException {
-      if (!files.retain()) {
-        throw ApiErrors.unavailable("the snapshot's upload has just ended; call again");
-      }
+      retain();
       try {
         return new PendingFile(journal, entry, files, name).holdForVm();
       } finally {
         files.release();
+      }
+    }
+
+    @Override
+    public boolean hasBytes(String name, Layers other) throws IOException {
+      retain();
+      try {
+        return new PendingFile(journal, entry, files, name).hasBytes(other);
+      } finally {
+        files.release();
+      }
+    }
+
+    private void retain() {
+      if (!files.retain()) {
+        throw ApiErrors.unavailable("the snapshot's upload has just ended; call again");
       }
     }
 

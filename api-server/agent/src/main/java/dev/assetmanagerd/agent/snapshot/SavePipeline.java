@@ -36,8 +36,11 @@ import java.util.function.Supplier;
  * the caller holds the lock of the VM's directory.
  */
 final class SavePipeline {
-  /** The cluster's quotas, limits and roles. Both methods throw if it rejects the save. */
+  /** The cluster's quotas, limits and roles. The checks throw if it rejects the save. */
   interface Admission {
+    /** Whether the cluster's format level allowed layered packs when it was last heard from. */
+    boolean acceptsLayers();
+
     /** Takes an upper limit of the data in each new file. */
     Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes);
 
@@ -84,7 +87,8 @@ final class SavePipeline {
     PendingFiles files = journal.begin(receipt.token(), planned.getSet().getId());
     Verdict verdict;
     CapturedSave save;
-    try (Capture capture = new Capture(journal, directory, plan, files)) {
+    try (Capture capture =
+        new Capture(journal, directory, plan, files, admission.acceptsLayers())) {
       verdict = admission.checkEstimate(planned, capture.linkParents());
       save = capture.copy();
     } catch (IOException | RuntimeException e) {

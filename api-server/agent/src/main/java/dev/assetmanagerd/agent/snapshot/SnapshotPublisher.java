@@ -68,6 +68,7 @@ public final class SnapshotPublisher {
   private final Clock clock;
   private final Ulids ids = new Ulids(new SecureRandom());
   private final SavePipeline pipeline;
+  private final SaveMemory memory = new SaveMemory();
   private final UnfinishedSaves unfinished;
   private final Striped<Lock> directoryLocks = Striped.lazyWeakLock(4096);
 
@@ -137,8 +138,10 @@ public final class SnapshotPublisher {
       Function<Inventory, SaveRequest> adapter) {
     // A retry has the same directory, so it waits here for the first call.
     Lock lock = directoryLocks.get(path);
+    Runnable releaseMemory = () -> {};
     lock.lock();
     try (VmFiles directory = preparation.open(CallScope.current(), path)) {
+      releaseMemory = memory.acquire(directory, named);
       boolean abandoned = !Answers.isAwaited();
       SaveInput input = directories.recordAttempt(directory, path, named, adapter);
       if (abandoned) {
@@ -154,6 +157,7 @@ public final class SnapshotPublisher {
       return earlier.orElseThrow(() -> explained(e));
     } finally {
       lock.unlock();
+      releaseMemory.run();
     }
   }
 

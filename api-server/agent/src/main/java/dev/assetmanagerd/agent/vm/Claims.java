@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.vm;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.snapshot.inventory.StoredRanges;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -36,7 +37,9 @@ final class Claims {
     for (Path file : CheckedFiles.list(root)) {
       if (!file.toString().endsWith(".tmp")) {
         try {
-          Claim claim = Claim.parseFrom(CheckedFiles.read(file));
+          Claim claim =
+              StoredRanges.convert(
+                  Claim.parseFrom(CheckedFiles.read(file)), StoredRanges::forMemory);
           byName.put(claim.getName(), claim);
         } catch (IOException e) {
           log.error(
@@ -105,9 +108,9 @@ final class Claims {
   @CanIgnoreReturnValue
   Claim put(Claim claim) throws IOException {
     if (claim.getDisputed() || Ownership.isReleased(claim)) {
-      disk.writeEvenIfFull(fileOf(claim), claim);
+      disk.writeEvenIfFull(fileOf(claim), StoredRanges.convert(claim, StoredRanges::forDisk));
     } else {
-      disk.write(fileOf(claim), claim);
+      disk.write(fileOf(claim), StoredRanges.convert(claim, StoredRanges::forDisk));
     }
     byName.put(claim.getName(), claim);
     return claim;

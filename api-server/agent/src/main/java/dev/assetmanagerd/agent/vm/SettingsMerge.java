@@ -11,6 +11,7 @@ import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.util.List;
 import java.util.Optional;
 
@@ -49,21 +50,18 @@ record SettingsMerge(
     return Optional.of(merged).equals(saved) ? Optional.empty() : Optional.of(merged);
   }
 
+  /** Empty unless the directory has settings that this agent can read safely. */
   private Optional<VmSettings> placed() throws IOException {
     try (VmFiles directory = preparation.open(CallScope.current(), request.getTargetPath())) {
       Optional<VmFile> file = directory.find(SettingsFile.NAME);
-      // The merge would give the VM's user a copy of the file's secrets.
-      if (file.isPresent()
-          && file.get().hasOtherLinks()
-          && !directory.isLinkedByOwner(file.get())) {
-        throw ApiErrors.failedPrecondition(
-            "target_path: "
-                + SettingsFile.NAME
-                + " has other hard links, so it may belong to somebody else; give all settings again, with --replace-settings");
+      // A foreign link may be somebody else's file, and a merge would copy its secrets.
+      if (file.isEmpty()
+          || (file.get().hasOtherLinks() && !directory.isLinkedByOwner(file.get()))) {
+        return Optional.empty();
       }
-      return file.isEmpty()
-          ? Optional.empty()
-          : SettingsFile.read(file.get().head(SettingsFile.MAX_FILE_BYTES));
+      return SettingsFile.read(file.get().head(SettingsFile.MAX_FILE_BYTES));
+    } catch (AccessDeniedException e) {
+      return Optional.empty();
     }
   }
 

@@ -97,6 +97,11 @@ abstract class SaveFixture {
     SavePipeline.Admission admission =
         new SavePipeline.Admission() {
           @Override
+          public boolean acceptsLayers() {
+            return true;
+          }
+
+          @Override
           public SavePipeline.Verdict checkEstimate(
               Publication entry, Map<String, Long> dataBytes) {
             atAdmission.run();

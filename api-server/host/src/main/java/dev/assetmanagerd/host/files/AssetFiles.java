@@ -181,7 +181,7 @@ public final class AssetFiles {
     return sources;
   }
 
-  Optional<LocalBlobs> cache() {
+  public Optional<LocalBlobs> cache() {
     return copies.cache();
   }
 

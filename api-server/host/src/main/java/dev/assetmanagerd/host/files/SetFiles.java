@@ -6,7 +6,8 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
-import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PageTable;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -14,13 +15,14 @@ import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.CacheRoom;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
@@ -35,6 +37,10 @@ public record SetFiles(AssetFiles files) {
   /** The name of an expanded file in the cache. It covers all that the manifest claims. */
   public static Sha256 nameOf(SetFile file) {
     Pack pack = file.getPack();
+    if (Manifests.isLayered(file)) {
+      return Sha256.madeUp(
+          List.of(Manifests.checksums(file), file.getSizeBytes(), pack.getTreeDigest()).toString());
+    }
     return Sha256.madeUp(
         List.of(
                 file.getChecksum(),
@@ -45,17 +51,51 @@ public record SetFiles(AssetFiles files) {
             .toString());
   }
 
+  /** The name of a file's plain bytes in the cache; empty if the file is not durable. */
+  public static String plainName(SetFile file) {
+    return file.hasPack() ? nameOf(file).hex() : file.getChecksum();
+  }
+
+  /** The names of all that the cache may have computed from a file's members. */
+  public static List<String> derivedNames(SetFile file) {
+    List<String> names = new ArrayList<>();
+    if (file.hasPack()) {
+      names.add(nameOf(file).hex());
+    }
+    if (!file.getChecksum().isEmpty() && PackSizes.deservesLayers(file.getSizeBytes())) {
+      names.add(PageTables.nameOf(file).hex());
+    }
+    return names;
+  }
+
+  /** What verifies the plain bytes of a packed file, for {@link ContentDigests}. */
+  public static String digestOf(SetFile file) {
+    return Manifests.isLayered(file)
+        ? ContentDigests.ofTree(file.getPack().getTreeDigest())
+        : file.getPack().getSparseDigest();
+  }
+
+  /** Whether the cache's file system has reflinks. */
+  public boolean canClone() {
+    try (CacheRoom room = files.cache().map(LocalBlobs::room).orElse(null)) {
+      return room != null && room.canClone();
+    }
+  }
+
   public boolean isExpanded(SetFile file) {
     return file.hasPack() && files.cache().filter(cache -> cache.has(nameOf(file))).isPresent();
   }
 
   /**
    * Sets a damaged copy aside. The VM's next snapshot would take over a bad bit, and replace the
-   * good one.
+   * good one. A large layered file that is cloned is left to the scrub, because nothing else would
+   * read it.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
-    if (file.getSecret() && !file.getChecksum().isEmpty() && files.cache().isPresent()) {
-      files.cache().get().glance(file.hasPack() ? nameOf(file) : new Sha256(file.getChecksum()));
+    boolean unread =
+        Manifests.isLayered(file) && PackSizes.isLarge(file.getPack().getDataBytes()) && canClone();
+    if (!unread && file.getSecret() && !file.getChecksum().isEmpty() && files.cache().isPresent()) {
+      files.cache().get().glance(new Sha256(plainName(file)));
     }
   }
 
@@ -64,11 +104,7 @@ public record SetFiles(AssetFiles files) {
     Optional<LocalBlobs> cache = files.cache();
     return cache.isEmpty() || file.getChecksum().isEmpty()
         ? Optional.empty()
-        : cache
-            .get()
-            .holdCached(
-                file.hasPack() ? nameOf(file) : new Sha256(file.getChecksum()),
-                file.getSizeBytes());
+        : cache.get().holdCached(new Sha256(plainName(file)), file.getSizeBytes());
   }
 
   /**
@@ -93,7 +129,8 @@ public record SetFiles(AssetFiles files) {
     if (!file.hasPack()) {
       return files.hold(members.apply(file.getChecksum()), timeout);
     }
-    Lock lock = movable ? new ReentrantLock() : EXPANDING.get(nameOf(file));
+    // A reflink costs no second copy, so the forks of a VM share one expansion.
+    Lock lock = movable && !canClone() ? new ReentrantLock() : EXPANDING.get(nameOf(file));
     lock.lock();
     try {
       Optional<LocalBlob> cached = cached(file);
@@ -117,41 +154,32 @@ public record SetFiles(AssetFiles files) {
                             + " is packed, and this node has no cache to expand it in; call the host's agent"));
     Pack pack = file.getPack();
     Asset member = members.apply(file.getChecksum());
-    List<Path> temporary = new ArrayList<>();
-    try (CacheRoom room = cache.room()) {
-      // Links instead of holds, so that a small cache can evict the pack for the file.
-      for (String checksum : Manifests.checksums(file)) {
-        try (LocalBlob blob = files.hold(members.apply(checksum), timeout)) {
-          Path link = room.newFile();
-          temporary.add(link);
-          Files.delete(link);
-          if (files.isCached(members.apply(checksum))) {
-            Files.createLink(link, blob.path());
-          } else {
-            Files.createSymbolicLink(link, blob.path());
-          }
-        }
-      }
-      Optional<Path> base = temporary.stream().skip(1).findAny();
-      if (movable) {
-        room.freeDisk(pack.getDataBytes());
-      } else {
-        room.grow(pack.getDataBytes(), timeout);
-      }
-      Path target = room.newFile();
-      temporary.add(target);
-      int crc = Packs.expand(file, temporary.get(0), base, target);
+    try (CacheRoom room = cache.room();
+        Expansion expansion = new Expansion(this, cache, room, file)) {
+      expansion.fetch(members, timeout);
+      long bytes = pack.getDataBytes();
+      boolean moves =
+          movable && !(room.canClone() && room.hasPlentyFor(bytes) && room.tryGrow(bytes));
       if (!movable) {
-        return adopt(room, target, file, crc);
+        room.grow(bytes, timeout);
       }
-      temporary.remove(target);
-      return new MovableFile(
-          target,
-          left -> {
-            try (CacheRoom later = cache.room()) {
-              adopt(later, left, file, crc).close();
-            }
-          });
+      room.freeDisk(
+          bytes + (Manifests.isLayered(file) ? PageTable.maxBytes(file.getSizeBytes(), bytes) : 0));
+      Expansion.Expanded plain = expansion.write();
+      if (moves) {
+        return new MovableFile(
+            plain.path(),
+            left -> {
+              try (CacheRoom later = cache.room()) {
+                adopt(later, left, file, plain.crc()).close();
+              }
+            });
+      }
+      try {
+        return adopt(room, plain.path(), file, plain.crc());
+      } finally {
+        DurableFiles.discard(plain.path());
+      }
     } catch (BadPackException e) {
       // The cache sets a damaged copy aside, so the next call fetches it again.
       for (String checksum : Manifests.checksums(file)) {
@@ -160,15 +188,12 @@ public record SetFiles(AssetFiles files) {
       throw ApiErrors.dataLoss(about + ": " + e.getMessage());
     } catch (CacheFullException e) {
       throw AssetErrors.explained(member, e, true);
-    } finally {
-      temporary.forEach(DurableFiles::discard);
     }
   }
 
-  private static LocalBlob adopt(CacheRoom room, Path expanded, SetFile file, int crc)
+  private static LocalBlob adopt(CacheRoom room, Path expanded, SetFile file, OptionalInt crc)
       throws IOException {
-    LocalBlob cached =
-        room.adopt(expanded, nameOf(file), file.getPack().getSparseDigest(), crc, file.getSecret());
+    LocalBlob cached = room.adopt(expanded, nameOf(file), digestOf(file), crc, file.getSecret());
     room.saveIndex();
     return cached;
   }

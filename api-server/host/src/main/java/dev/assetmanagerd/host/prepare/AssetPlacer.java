@@ -143,7 +143,7 @@ final class AssetPlacer {
         .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
     try (FetchedFiles fetched =
         FetchedFiles.hold(
-            (asset, timeout) -> hold(layout, asset, timeout),
+            (asset, timeout) -> hold(call, layout, asset, timeout),
             cluster,
             assets,
             call.fetchDeadline(),
@@ -261,7 +261,8 @@ final class AssetPlacer {
    * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
    * file goes on if the caller gives up, or no call would ever get a large one.
    */
-  private LocalBlob hold(Layout layout, Asset asset, Duration timeout) throws IOException {
+  private LocalBlob hold(Call call, Layout layout, Asset asset, Duration timeout)
+      throws IOException {
     List<Layout.Entry> uses =
         layout.entries.stream()
             .filter(
@@ -271,16 +272,20 @@ final class AssetPlacer {
             .toList();
     Found named = uses.get(0).named();
     SetFile file = uses.get(0).file();
+    // The clones of a template share its expanded files. A VM's own disk is needed only once.
+    boolean once = named.snapshot().hasVm() && uses.size() == 1 && !file.getShared();
+    if (once && call.vacate().isPresent()) {
+      Optional<LocalBlob> kept =
+          new KeptDisks(files, placement).find(call.directory(), named, file, timeout);
+      if (kept.isPresent()) {
+        return kept.get();
+      }
+    }
     if (named.pending().isPresent()) {
       return named.pending().get().hold(file.getName());
     }
     new SetFiles(files).checkBeforeResume(file);
     if (file.hasPack()) {
-      // The clones of a template share its expanded files. A VM's own disk is needed only once.
-      boolean once =
-          named.snapshot().hasVm()
-              && uses.stream().noneMatch(entry -> entry.file().getShared())
-              && uses.size() == 1;
       return new SetFiles(files)
           .hold(file, checksum -> named.member(file, checksum), timeout, once);
     }

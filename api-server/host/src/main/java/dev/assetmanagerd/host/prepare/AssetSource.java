@@ -9,6 +9,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
@@ -132,6 +133,9 @@ public interface AssetSource {
     String token();
 
     LocalBlob hold(String name) throws IOException;
+
+    /** Compares one of the files with another of its size. */
+    boolean hasBytes(String name, Layers other) throws IOException;
   }
 
   /**

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.capture;
 
+import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.CapturedSave;
@@ -8,6 +9,7 @@ import dev.assetmanagerd.agent.snapshot.journal.JournalFiles;
 import dev.assetmanagerd.agent.snapshot.journal.ParentFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.journal.PendingLayers;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
 import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
@@ -16,10 +18,14 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
+import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.packing.PageTable;
 import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
@@ -35,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * Copies the files of one save while its VM is paused: first {@link #linkParents}, then {@link
@@ -47,6 +54,9 @@ public final class Capture implements AutoCloseable {
   /** The journal keeps the ranges of a diff in memory. */
   private static final int MAX_RANGES = 50_000;
 
+  /** Smaller ranges are quicker to copy than to clone, read back and delete. */
+  private static final long MIN_CLONED_RANGE_BYTES = 256 << 10;
+
   /**
    * @param diff the ranges that were copied; empty if the whole file was
    * @param dataBytes an upper limit for the whole file
@@ -58,17 +68,24 @@ public final class Capture implements AutoCloseable {
   private final SavePlan plan;
   private final PendingFiles files;
   private final boolean packed;
+  private final boolean layered;
 
   // By the names in the save.
   private final Map<String, VmFile> sources = new LinkedHashMap<>();
   private final Map<String, ParentFile> diffBases = new HashMap<>();
 
-  public Capture(SnapshotJournal journal, VmFiles directory, SavePlan plan, PendingFiles files) {
+  public Capture(
+      SnapshotJournal journal,
+      VmFiles directory,
+      SavePlan plan,
+      PendingFiles files,
+      boolean acceptsLayers) {
     this.journal = journal;
     this.directory = directory;
     this.plan = plan;
     this.files = files;
     this.packed = plan.request().packed();
+    this.layered = acceptsLayers && plan.request().isByOwner();
   }
 
   /**
@@ -163,12 +180,18 @@ public final class Capture implements AutoCloseable {
   private Copied copyFile(String name, VmFile source) throws IOException {
     ParentFile base = diffBases.get(name);
     if (base != null) {
-      if (base.diff().isPresent() || !tryClone(name, source, Form.DIFF)) {
-        copyRanges(name, source, source.data(), base);
+      if (base.diff().isPresent()
+          || source.dataBytes() < source.data().size() * MIN_CLONED_RANGE_BYTES
+          || !tryClone(name, source, Form.DIFF)) {
+        copyRanges(name, source, source.whole(), base);
       }
       return new Copied(
-          Optional.of(KnownSets.diff(base.rangesWith(source.data())).build()),
+          Optional.of(KnownSets.diff(base.rangesWith(source.data())).setExact(true).build()),
           dataBytes(name, source));
+    }
+    Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
+    if (unshared.isPresent()) {
+      return unshared.get();
     }
     if (!tryClone(name, source, Form.PLAIN)) {
       Optional<Copied> changes = packed ? tryCopyChanges(name, source) : Optional.empty();
@@ -177,11 +200,64 @@ public final class Capture implements AutoCloseable {
       }
       grow(files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
       if (packed && KnownSets.file(plan.parent(), name).isEmpty()) {
-        EarlyPack.tryStart(files, name, source);
+        EarlyPack.tryStart(
+            files,
+            name,
+            source,
+            isLayered(source)
+                ? OptionalLong.of(
+                    PackSizes.pieceBytes(Lists.transform(plan.files(), PlannedFile::file)))
+                : OptionalLong.empty());
       }
       files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
     }
+    files.trusted.add(files.path(name, Form.PLAIN));
     return new Copied(Optional.empty(), source.dataBytes());
+  }
+
+  private boolean isLayered(VmFile source) {
+    return layered && PackSizes.deservesLayers(source.sizeBytes());
+  }
+
+  /** The parent's file, if this host has it and the size is still the same. */
+  private Optional<ParentFile> comparableParent(String name, VmFile source) throws IOException {
+    return KnownSets.file(plan.parent(), name)
+            .filter(old -> old.getSizeBytes() == source.sizeBytes())
+            .isEmpty()
+        ? Optional.empty()
+        : journal.asParent(plan.parent(), name, false);
+  }
+
+  /**
+   * Clones a large file, and copies only the blocks that the clone does not share with the parent.
+   * Cloning is atomic, and first flushes all writes, also those through a mapping. The next save
+   * compares its own clone with this one.
+   */
+  private Optional<Copied> tryCopyUnshared(String name, VmFile source) throws IOException {
+    if (!files.room.canClone() || !PackSizes.isLarge(source.dataBytes())) {
+      return Optional.empty();
+    }
+    Path clone = files.path(name, Form.CLONE);
+    try (ParentFile base = comparableParent(name, source).orElse(null)) {
+      Path before = base == null ? null : base.trustedCopy().orElse(null);
+      if (base == null || before == null || !source.cloneTo(clone)) {
+        return Optional.empty();
+      }
+      List<Data> own =
+          Diffs.atMost(
+              MAX_RANGES,
+              Extents.differences(before, clone).orElse(List.of(new Data(0, source.sizeBytes()))));
+      List<Data> all = base.rangesWith(own);
+      if (Diffs.bytes(all) > source.dataBytes() / 4 || all.size() > 2 * MAX_RANGES) {
+        Files.delete(clone);
+        return Optional.empty();
+      }
+      copyRanges(name, source, new DiffCopy(clone, own, source.sizeBytes()), base);
+      base.linkInto(files, name);
+      files.trusted.add(clone);
+      return Optional.of(
+          new Copied(Optional.of(KnownSets.diff(all).setExact(true).build()), source.dataBytes()));
+    }
   }
 
   /**
@@ -200,15 +276,18 @@ public final class Capture implements AutoCloseable {
     return false;
   }
 
-  private void copyRanges(String name, VmFile source, List<Data> changes, ParentFile base)
+  private void copyRanges(String name, VmFile source, DiffCopy own, ParentFile base)
       throws IOException {
+    List<Data> changes = own.ranges();
     long bytes = Diffs.bytes(base.rangesWith(changes));
     grow(
         files.room.isFree(bytes)
             ? bytes
             : Math.min(bytes, bytes - Diffs.bytes(changes) + source.nonZeroBytes()));
     files.expect(
-        name, Form.DIFF, source.copyRangesTo(files.path(name, Form.DIFF), changes, base.diff()));
+        name,
+        Form.DIFF,
+        own.copyTo(files.path(name, Form.DIFF), base.diff()).orElseThrow(source::changed));
   }
 
   /**
@@ -216,20 +295,25 @@ public final class Capture implements AutoCloseable {
    * that does not pay.
    */
   private Optional<Copied> tryCopyChanges(String name, VmFile source) throws IOException {
-    if (KnownSets.file(plan.parent(), name)
-        .filter(old -> old.getSizeBytes() == source.sizeBytes())
-        .isEmpty()) {
-      return Optional.empty();
-    }
-    try (ParentFile base = journal.asParent(plan.parent(), name, false).orElse(null)) {
+    try (ParentFile base = comparableParent(name, source).orElse(null)) {
       if (base == null) {
         return Optional.empty();
       }
       Layers before;
       Layers.Changes changes;
+      Optional<Layers.Changes> byTable;
       try {
         before = base.layers();
-        changes = Layers.of(source.whole()).changesSince(before);
+        Layers now = Layers.of(source.whole());
+        // Comparing the bytes is slower, but also makes up for damage in the linked files.
+        byTable =
+            PackSizes.isLarge(source.dataBytes())
+                ? journal
+                    .tables()
+                    .changesSince(
+                        KnownSets.file(journal.current(plan.parent()), name).orElseThrow(), now)
+                : Optional.empty();
+        changes = byTable.isPresent() ? byTable.get() : now.changesSince(before);
       } catch (BadPackException | EOFException | NoSuchFileException e) {
         return Optional.empty(); // a damaged parent must not prevent a full snapshot
       }
@@ -238,7 +322,7 @@ public final class Capture implements AutoCloseable {
       if (Diffs.bytes(all) > before.dataBytes() / 2 || all.size() > 2 * MAX_RANGES) {
         return Optional.empty();
       }
-      copyRanges(name, source, own, base);
+      copyRanges(name, source, new DiffCopy(source.whole().path(), own, source.sizeBytes()), base);
       // Writes through a memory mapping may leave the file's times unchanged.
       if (Layers.of(source.whole()).crc() != changes.crc()) {
         throw source.changed();
@@ -247,7 +331,7 @@ public final class Capture implements AutoCloseable {
       base.linkInto(files, name);
       return Optional.of(
           new Copied(
-              Optional.of(KnownSets.diff(all).build()),
+              Optional.of(KnownSets.diff(all).setExact(byTable.isPresent()).build()),
               Math.min(source.dataBytes(), before.dataBytes() + Diffs.bytes(own))));
     }
   }
@@ -258,7 +342,13 @@ public final class Capture implements AutoCloseable {
    */
   private boolean tryReserve(String name, Copied copy) throws IOException {
     if (packed) {
-      return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name, copy)));
+      VmFile source = Objects.requireNonNull(sources.get(name));
+      return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name, copy)))
+          && (!isLayered(source)
+              || files.tryReserve(
+                  PendingLayers.tableOf(name),
+                  Form.PACKING,
+                  PageTable.maxBytes(source.sizeBytes(), copy.dataBytes())));
     }
     if (copy.diff().isEmpty()) {
       return true;

@@ -37,7 +37,11 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
         return local.get();
       }
       linkPlain(parent, diff);
-      return ParentFile.of(files.held(files.path(diff.name(), Form.LINK)), Optional.empty());
+      return ParentFile.of(
+          new ParentFile.Link(
+              files.held(files.path(diff.name(), Form.LINK)),
+              Optional.empty(),
+              /* trusted= */ false));
     } catch (StatusRuntimeException e) {
       if (CallFailure.of(e).isNodeFailure()
           || e.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
@@ -74,7 +78,7 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
     String name = file.name();
     Path link = files.path(name, Form.LINK);
     try (ParentFile local = journal.asParent(set, name, true).orElse(null)) {
-      if (local != null && local.diff().isEmpty() && local.links().containsKey(Form.LINK)) {
+      if (local != null && local.isPlain()) {
         local.linkInto(files, name);
         return;
       } else if (file.baseInDirectory()) {

@@ -100,7 +100,9 @@ public final class DirectoryRecords {
     this.placement = placement;
     for (Path file : CheckedFiles.list(root)) {
       try {
-        DirectoryRecord record = DirectoryRecord.parseFrom(CheckedFiles.read(file));
+        DirectoryRecord record =
+            StoredRanges.convert(
+                DirectoryRecord.parseFrom(CheckedFiles.read(file)), StoredRanges::forMemory);
         if (file.endsWith(record.getIdentity())) {
           records.put(record.getIdentity(), record);
           scheduleRevocation(record);
@@ -376,14 +378,15 @@ public final class DirectoryRecords {
                 scheduleRevocation(before);
               }
               Path file = root.resolve(identity);
+              byte[] bytes =
+                  CheckedFiles.encode(StoredRanges.convert(record, StoredRanges::forDisk));
               try {
                 CheckedFiles.createDirectory(root);
                 if (before == null) {
-                  Files.write(
-                      file, CheckedFiles.encode(record)); // a partial write fails its checksum
+                  Files.write(file, bytes); // a partial write fails its checksum
                 } else {
                   Files.move(
-                      Files.write(DurableFiles.temporaryOf(file), CheckedFiles.encode(record)),
+                      Files.write(DurableFiles.temporaryOf(file), bytes),
                       file,
                       StandardCopyOption.ATOMIC_MOVE);
                 }

@@ -2,8 +2,6 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.common.collect.ContiguousSet;
-import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Asset;
@@ -67,15 +65,10 @@ public final class KnownSets {
   }
 
   public static DirectoryRecord.Diff.Builder diff(List<Data> ranges) {
-    DirectoryRecord.Diff.Builder diff = DirectoryRecord.Diff.newBuilder();
-    ranges.forEach(range -> diff.addRanges(range.start()).addRanges(range.end()));
-    return diff;
+    return DirectoryRecord.Diff.newBuilder().setDistances(StoredRanges.encode(ranges));
   }
 
-  /** Returns a view, which takes no memory of its own. */
   public static List<Data> ranges(DirectoryRecord.Diff diff) {
-    return Lists.transform(
-        ContiguousSet.closedOpen(0, diff.getRangesCount() / 2).asList(),
-        i -> new Data(diff.getRanges(2 * i), diff.getRanges(2 * i + 1)));
+    return StoredRanges.decode(diff);
   }
 }

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
-import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
@@ -17,7 +17,7 @@ import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.EnumMap;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -30,11 +30,6 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
   private static final Duration ROOM_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration BASE_TIMEOUT = Duration.ofMinutes(1);
 
-  /** The name of a file's plain bytes in the cache; empty if the file is not durable. */
-  static String cacheName(SetFile file) {
-    return file.hasPack() ? SetFiles.nameOf(file).hex() : file.getChecksum();
-  }
-
   /** The quickest way to check a file's plain bytes; empty if the file is not durable. */
   Optional<Checksum> checksum(KnownSet set, SetFile file) {
     if (file.getChecksum().isEmpty()) {
@@ -42,7 +37,7 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
     }
     return Optional.of(
         file.hasPack()
-            ? checksum(cacheName(file), file.getPack().getSparseDigest())
+            ? checksum(SetFiles.plainName(file), SetFiles.digestOf(file))
             : checksumOfMember(set, file.getChecksum()));
   }
 
@@ -72,22 +67,23 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
   Optional<ParentFile> asParent(KnownSet set, SetFile file) throws IOException {
     Optional<LocalBlob> plain = stored.cached(file);
     if (plain.isPresent() || !file.hasPack()) {
-      return plain.map(blob -> ParentFile.of(blob, checksum(set, file)));
+      return plain.map(
+          blob ->
+              ParentFile.of(new ParentFile.Link(blob, checksum(set, file), /* trusted= */ true)));
     }
-    ParentFile packed = new ParentFile(new EnumMap<>(Form.class), Optional.empty());
+    List<ParentFile.Link> members = new ArrayList<>();
     for (String checksum : Manifests.checksums(file)) {
       Optional<LocalBlob> member = cached(set, checksum);
       if (member.isEmpty()) {
-        packed.close();
+        members.forEach(link -> link.blob().close());
         return Optional.empty();
       }
-      packed
-          .links()
-          .put(
-              packed.links().isEmpty() ? Form.LINK_PACK : Form.LINK_BASE,
-              new ParentFile.Link(member.get(), Optional.of(checksumOfMember(set, checksum))));
+      members.add(
+          new ParentFile.Link(
+              member.get(), Optional.of(checksumOfMember(set, checksum)), /* trusted= */ true));
     }
-    return Optional.of(packed);
+    return Optional.of(
+        new ParentFile(members, /* packed= */ true, Optional.empty(), Optional.empty()));
   }
 
   private Optional<LocalBlob> cached(KnownSet set, String checksum) throws IOException {
@@ -101,6 +97,9 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
    * tell.
    */
   Optional<List<Data>> changesSinceBase(SetFile file) throws IOException {
+    if (Manifests.isLayered(file)) {
+      return cache.has(PageTables.nameOf(file)) ? Optional.of(List.of()) : Optional.empty();
+    }
     List<String> members = Manifests.checksums(file);
     if (members.isEmpty() || !cache.has(new Sha256(members.get(members.size() - 1)))) {
       return Optional.empty();
@@ -130,7 +129,7 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
   LocalBlob holdVerified(KnownSet set, String name) throws IOException {
     SetFile file = KnownSets.file(set, name).orElseThrow();
     Set<String> names = new HashSet<>(Manifests.checksums(file));
-    names.add(cacheName(file));
+    names.add(SetFiles.plainName(file));
     names.remove("");
     for (String cached : names) {
       var unused = cache.verify(new Sha256(cached));

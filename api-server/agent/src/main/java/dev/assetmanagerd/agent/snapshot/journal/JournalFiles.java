@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.snapshot.inventory.StoredRanges;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
@@ -137,7 +138,9 @@ public final class JournalFiles {
 
   private static Optional<Publication> read(Path file, String token) {
     try {
-      return Optional.of(Publication.parseFrom(CheckedFiles.read(file)))
+      return Optional.of(
+              StoredRanges.convert(
+                  Publication.parseFrom(CheckedFiles.read(file)), StoredRanges::forMemory))
           .filter(entry -> entry.getToken().equals(token));
     } catch (IOException e) {
       if (Files.exists(file)) {
@@ -159,15 +162,16 @@ public final class JournalFiles {
   public void add(Publication entry) throws IOException {
     Path directory = directoryOf(entry.getToken());
     Path mark = PendingFiles.disposableMark(directory);
+    byte[] bytes = encode(entry);
     try {
       CheckedFiles.createDirectory(root);
-      if (!Preallocation.tryAllocate(reserve, RESERVE_BYTES + 2L * entry.getSerializedSize())) {
+      if (!Preallocation.tryAllocate(reserve, RESERVE_BYTES + 2L * bytes.length)) {
         throw noRoom(root);
       }
       // One rename adds the copy and removes the mark.
-      DurableFiles.syncFile(Files.write(mark, CheckedFiles.encode(entry)));
+      DurableFiles.syncFile(Files.write(mark, bytes));
       DurableFiles.move(mark, directory.resolve(COPY));
-      write(root.resolve(entry.getToken()), entry);
+      DurableFiles.write(root.resolve(entry.getToken()), bytes);
     } catch (IOException e) {
       DurableFiles.deleteAfter(e, root.resolve(entry.getToken()));
       markDisposable(directory);
@@ -233,6 +237,10 @@ public final class JournalFiles {
 
   private static void write(Path file, Publication entry) throws IOException {
     CheckedFiles.createDirectory(DurableFiles.directoryOf(file));
-    DurableFiles.write(file, CheckedFiles.encode(entry));
+    DurableFiles.write(file, encode(entry));
+  }
+
+  private static byte[] encode(Publication entry) {
+    return CheckedFiles.encode(StoredRanges.convert(entry, StoredRanges::forDisk));
   }
 }

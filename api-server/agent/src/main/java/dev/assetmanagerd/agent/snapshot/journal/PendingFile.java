@@ -17,10 +17,11 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.EnumMap;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +50,28 @@ public record PendingFile(
     return files.diff(entry, name);
   }
 
+  /**
+   * The changes since the parent, if they can be applied to it without reading it. Check {@link
+   * #hasDiff} after using them.
+   */
+  Optional<DiffCopy> exactDiff() {
+    return isDiff() && entry.getDiffsOrThrow(name).getExact()
+        ? Optional.of(diff()).filter(DiffCopy::hasWholePages)
+        : Optional.empty();
+  }
+
+  /** Compares this file with another of its size. */
+  public boolean hasBytes(Layers other) throws IOException {
+    AtomicBoolean same = new AtomicBoolean();
+    read(
+        bytes -> {
+          Layers.Changes changes = bytes.changesSince(other);
+          same.set(changes.ranges().isEmpty());
+          return changes.crc();
+        });
+    return same.get();
+  }
+
   /** Returns the plain bytes, after reading them once. Merges a diff first. */
   public LocalBlob hold() throws IOException {
     if (isInherited()) {
@@ -64,6 +87,10 @@ public record PendingFile(
 
   /** Like {@link #hold}, but the caller may move a newly merged file into its VM's directory. */
   public LocalBlob holdForVm() throws IOException {
+    Optional<Path> unread = new PendingClone(this).find();
+    if (unread.isPresent()) {
+      return files.held(unread.get());
+    }
     if (!isDiff() || Files.exists(path(Form.PLAIN))) {
       return hold();
     }
@@ -106,7 +133,9 @@ public record PendingFile(
       throw lost((isDiff() ? "its diff" : "its copy") + " is damaged or missing");
     }
     try (ParentFile linked = overLinks().orElse(null)) {
-      if (linked != null && readsAcceptedBytes(pass, linked::layers, this::hasDiffAndLinks)) {
+      if (linked != null
+          && readsAcceptedBytes(
+              pass, linked::layers, () -> hasDiffAndLinks(/* quickly= */ false))) {
         return;
       }
     }
@@ -139,6 +168,8 @@ public record PendingFile(
     boolean right = whole.isPresent() ? crc == whole.get() : partsAreIntact.run();
     if (right) {
       files.expect(name, Form.PLAIN, crc);
+    } else {
+      files.trusted.clear();
     }
     return right;
   }
@@ -146,19 +177,18 @@ public record PendingFile(
   /**
    * Returns this file as the parent of a later one; empty if it is damaged.
    *
-   * @param checked whether to read its bytes, too
+   * @param checked whether to check its bytes, too
    */
   Optional<ParentFile> asParent(boolean checked) throws IOException {
     if (isInherited()) {
       return isLinkUntouched()
-          ? Optional.of(ParentFile.of(files.held(path(Form.LINK)), files.checksum(name, Form.LINK)))
+          ? Optional.of(ParentFile.of(link(name, Form.LINK)))
           : Optional.empty();
     }
-    if (checked ? hasPlain() : mayHavePlain()) {
-      return Optional.of(
-          ParentFile.of(files.held(path(Form.PLAIN)), files.checksum(name, Form.PLAIN)));
+    if (checked ? files.trusted.check(path(Form.PLAIN), this::hasPlain) : mayHavePlain()) {
+      return Optional.of(ParentFile.of(link(name, Form.PLAIN)));
     }
-    if (!isDiff() || !(checked ? hasDiffAndLinks() : hasDiff())) {
+    if (!isDiff() || !(checked ? hasDiffAndLinks(/* quickly= */ true) : hasDiff())) {
       return Optional.empty();
     }
     // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
@@ -173,31 +203,47 @@ public record PendingFile(
   }
 
   private Optional<ParentFile> overLinks() throws IOException {
-    Map<Form, ParentFile.Link> links = new EnumMap<>(Form.class);
-    if (isLinkUntouched() || Files.exists(path(Form.LINK_PACK))) {
-      linkedForms()
-          .forEach(
-              form ->
-                  links.put(
-                      form,
-                      new ParentFile.Link(files.held(path(form)), files.checksum(name, form))));
+    boolean packed = Files.exists(path(Form.LINK_PACK));
+    if (!packed && !isLinkUntouched()) {
+      return Optional.empty();
     }
-    return links.isEmpty()
-        ? Optional.empty()
-        : Optional.of(new ParentFile(links, Optional.of(diff())));
+    Optional<Path> clone =
+        files.trusted.contains(path(Form.CLONE)) ? Optional.of(path(Form.CLONE)) : Optional.empty();
+    List<ParentFile.Link> links = new ArrayList<>();
+    for (ParentFile.Slot slot : slots()) {
+      links.add(link(slot.name(), slot.form()));
+    }
+    return Optional.of(new ParentFile(links, packed, Optional.of(diff()), clone));
   }
 
-  private List<Form> linkedForms() {
-    return ParentFile.FORMS.stream()
-        .filter(form -> files.checksum(name, form).isPresent() || Files.exists(path(form)))
+  private ParentFile.Link link(String slot, Form form) throws IOException {
+    Path file = files.path(slot, form);
+    boolean trusted = files.trusted.contains(file);
+    return new ParentFile.Link(files.held(file), files.checksum(slot, form), trusted);
+  }
+
+  private List<ParentFile.Slot> slots() {
+    boolean packed =
+        files.checksum(name, Form.LINK_PACK).isPresent() || Files.exists(path(Form.LINK_PACK));
+    return IntStream.iterate(0, i -> i + 1)
+        .mapToObj(i -> ParentFile.Slot.of(name, packed, i))
+        .takeWhile(
+            slot ->
+                files.checksum(slot.name(), slot.form()).isPresent()
+                    || Files.exists(files.path(slot.name(), slot.form())))
         .toList();
   }
 
-  private boolean hasDiffAndLinks() throws IOException {
+  private boolean hasDiffAndLinks(boolean quickly) throws IOException {
     boolean intact = hasDiff();
-    for (Form form : linkedForms()) {
-      intact =
-          intact && (form == Form.LINK ? hasParentsBytes(path(form)) : files.isIntact(name, form));
+    for (ParentFile.Slot slot : slots()) {
+      Path file = files.path(slot.name(), slot.form());
+      PendingFiles.Check check =
+          () ->
+              slot.form() == Form.LINK
+                  ? hasParentsBytes(file)
+                  : files.isIntact(slot.name(), slot.form());
+      intact = intact && (quickly ? files.trusted.check(file, check) : check.run());
     }
     return intact;
   }
@@ -227,7 +273,7 @@ public record PendingFile(
             == KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes();
   }
 
-  private boolean hasDiff() throws IOException {
+  boolean hasDiff() throws IOException {
     return files.isIntact(name, Form.DIFF)
         && (hasExpectedSize(path(Form.DIFF))
             || Files.size(path(Form.DIFF)) == Diffs.bytes(diff().ranges()));
@@ -259,6 +305,7 @@ public record PendingFile(
   }
 
   private LocalBlob fetchParent() throws IOException {
+    files.trusted.clear();
     if (KnownSets.file(linkedSet(), name).isEmpty()) {
       throw lost("its copy is damaged or missing");
     }
@@ -339,6 +386,7 @@ public record PendingFile(
   }
 
   private StatusRuntimeException lost(String why) {
+    files.trusted.clear();
     return ApiErrors.dataLoss(
         "file %s of snapshot %s in %s is lost: %s"
             .formatted(

@@ -19,8 +19,7 @@ import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.DiffCopy;
-import dev.assetmanagerd.storage.stream.Digests;
-import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +47,7 @@ public final class PendingFiles {
     DIFF,
     /** The parent's file: an inherited one, or what a diff is merged onto. */
     LINK,
-    /** Instead of that link: the parent's pack, and the base of that pack. */
+    /** Instead of that link: the parent's pack, and the members below it. */
     LINK_PACK,
     LINK_BASE,
     /** Keeps space on the disk until the merge begins. A sparse file cannot use it in place. */
@@ -57,15 +56,24 @@ public final class PendingFiles {
     PACKING,
     /** Becomes the pack, if it is right. */
     EARLY_PACK,
-    PACK
+    PACK,
+    /** The page table of a layered pack. */
+    TABLE,
+    /**
+     * A diff and its parent in one reflink. It only saves work, so it is not flushed, and a restart
+     * ignores it.
+     */
+    CLONE
   }
 
   /** Marks a directory whose snapshot is not accepted yet, or has ended. A start deletes it. */
   private static final String DISPOSABLE = "disposable";
 
-  private static final ImmutableSet<String> COUNTED = ImmutableSet.of("plain", "diff", "pack");
+  private static final ImmutableSet<String> COUNTED =
+      ImmutableSet.of("plain", "diff", "pack", "table");
 
   public final CacheRoom room;
+  public final TrustedFiles trusted = new TrustedFiles();
 
   /** By the names of the files of the set. */
   public final Map<String, EarlyPack> earlyPacks = new ConcurrentHashMap<>();
@@ -137,12 +145,11 @@ public final class PendingFiles {
         () ->
             switch (expected.getKindCase()) {
               case SPARSE_CRC -> SparseCrc.of(file) == expected.getSparseCrc();
-              case SPARSE_DIGEST -> SparseDigest.of(file).equals(expected.getSparseDigest());
-              case SHA256 -> {
-                Digests digests = Digests.sha256();
-                SparseReader.copy(file, 0, Long.MAX_VALUE, digests);
-                yield digests.finish().sha256().equals(expected.getSha256());
-              }
+              case SPARSE_DIGEST, SHA256 ->
+                  ContentDigests.matches(
+                      sink -> SparseReader.copy(file, 0, Long.MAX_VALUE, sink),
+                      expected.getSha256(),
+                      expected.getSparseDigest());
               case KIND_NOT_SET -> Files.exists(file);
             });
   }

@@ -2,8 +2,10 @@ package dev.assetmanagerd.agent.snapshot.journal;
 
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
@@ -20,6 +22,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -40,16 +43,49 @@ public record PendingPack(PendingFile file) {
     return names(planned.getName(), Manifests.newSizes(planned).size());
   }
 
-  private static List<String> names(String file, int pieces) {
+  static List<String> names(String file, int pieces) {
     return IntStream.range(0, pieces)
         .mapToObj(i -> i == pieces - 1 ? file : PendingFiles.part(file, i))
         .toList();
   }
 
-  /** Whether the pack is still as it was written. */
-  public boolean isIntact() throws IOException {
-    return file.files().checksum(file.name(), Form.PACK).isPresent()
-        && file.files().isIntact(file.name(), Form.PACK);
+  /** Whether the packs of a planned file are still as they were written. */
+  public boolean isIntact(SetFile planned) throws IOException {
+    for (String name : names(planned)) {
+      if (file.files().checksum(name, Form.PACK).isEmpty()
+          || !file.files().isIntact(name, Form.PACK)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Leaves in the cache what spares the next save and the next resume of a durable file a full
+   * read.
+   */
+  public void keepShortcuts(SetFile stored) throws IOException {
+    PendingFiles files = file.files();
+    Optional<Checksum> table = files.checksum(file.name(), Form.TABLE);
+    if (Manifests.isLayered(stored) && table.isPresent() && Files.exists(file.path(Form.TABLE))) {
+      file.journal().tables().add(stored, file.path(Form.TABLE), table.get().getSparseCrc());
+    }
+    Optional<Path> clone = file.isDiff() ? new PendingClone(file).find() : Optional.empty();
+    if (clone.isPresent()) {
+      OptionalInt crc =
+          files.checksum(file.name(), Form.PLAIN).stream()
+              .mapToInt(Checksum::getSparseCrc)
+              .findAny();
+      files
+          .room
+          .adopt(
+              clone.get(),
+              SetFiles.nameOf(stored),
+              SetFiles.digestOf(stored),
+              crc,
+              /* secret= */ true)
+          .close();
+    }
   }
 
   /**

@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.process.FailPoint;
@@ -127,6 +128,10 @@ public final class SnapshotJournal {
 
   public UnknownFiles unknown() {
     return unknown;
+  }
+
+  public PageTables tables() {
+    return new PageTables(cache);
   }
 
   DurableSets durableSets() {
@@ -291,7 +296,7 @@ public final class SnapshotJournal {
     for (DirectoryRecord record : directories.all()) {
       for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
         if (file.getSecret()) {
-          names.add(DurableSets.cacheName(file));
+          names.addAll(SetFiles.derivedNames(file));
           names.addAll(Manifests.checksums(file));
         }
       }

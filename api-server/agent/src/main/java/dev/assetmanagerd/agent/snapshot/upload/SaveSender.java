@@ -8,6 +8,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
@@ -102,7 +103,7 @@ final class SaveSender implements AutoCloseable {
     for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
       String name = file.getName();
       if (file.hasPack()) {
-        List.of(name).forEach(piece -> sent.put(piece, pack(piece)));
+        PendingPack.names(file).forEach(piece -> sent.put(piece, pack(piece)));
       } else {
         sent.put(name, plain(name));
       }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.journal.PendingLayers;
 import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
@@ -28,6 +29,7 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -164,7 +166,7 @@ public final class UploadAttempt {
     for (SetFile file : entry.getPlan().getFilesList()) {
       if (Manifests.isNew(file)
           && file.hasPack()
-          && !new PendingPack(file(file.getName())).isIntact()) {
+          && !new PendingPack(file(file.getName())).isIntact(file)) {
         return Optional.empty();
       }
     }
@@ -172,12 +174,17 @@ public final class UploadAttempt {
         .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
   }
 
+  private boolean acceptsLayers() {
+    return assets.cluster().nodes().acceptsLayers();
+  }
+
   private boolean hasMembers(SetFile file) {
-    return Manifests.hasMembers(
-        file,
-        id ->
-            Optional.ofNullable(existing.get(id))
-                .filter(any -> !entry.getLostIdsList().contains(id)));
+    return (acceptsLayers() || !Manifests.isLayered(file))
+        && Manifests.hasMembers(
+            file,
+            id ->
+                Optional.ofNullable(existing.get(id))
+                    .filter(any -> !entry.getLostIdsList().contains(id)));
   }
 
   /** Writes the packs. Inherited files that the cluster has lost become new ones. */
@@ -194,7 +201,8 @@ public final class UploadAttempt {
                 .clearPack()
                 .setSecret(true)
                 .setInherited(Manifests.isInherited(file));
-        plan.addFiles(isPacked(entry) ? own.setPack(pack(file.getName())) : own);
+        plan.addFiles(
+            isPacked(entry) ? own.setPack(pack(file.getName(), file.getSizeBytes())) : own);
       }
     }
 
@@ -202,14 +210,22 @@ public final class UploadAttempt {
     return plan.build();
   }
 
-  private Pack pack(String name) throws IOException {
+  private Pack pack(String name, long sizeBytes) throws IOException {
+    // Callers of PublishSnapshot may read the members themselves, and expect one pack on one base.
+    boolean layered = entry.hasSave() && acceptsLayers() && PackSizes.deservesLayers(sizeBytes);
     EarlyPack early = files.earlyPacks.remove(name);
-    Optional<Pack> ready = early == null ? Optional.empty() : early.take();
+    Optional<Pack> ready = early == null ? Optional.empty() : early.take(layered);
     if (ready.isPresent()) {
+
       return ready.get();
     }
     if (!file(name).isDiff() && !file(name).isInherited()) {
       checked.add(name);
+    }
+    if (layered) {
+      return new PendingLayers(file(name))
+          .write(
+              KnownSets.file(parent, name).filter(old -> !Manifests.isNew(old) && hasMembers(old)));
     }
     return new PendingPack(file(name))
         .write(
@@ -318,6 +334,13 @@ public final class UploadAttempt {
         .build();
   }
 
+  private SetFile planned(String name) {
+    return journal.find(entry.getToken()).orElseThrow().getPlan().getFilesList().stream()
+        .filter(file -> file.getName().equals(name))
+        .findAny()
+        .orElseThrow();
+  }
+
   private void adopt(SetFile file) throws IOException {
     String name = file.getName();
     String digest = sparseDigests.get(name);
@@ -326,7 +349,16 @@ public final class UploadAttempt {
     }
     Sha256 member = new Sha256(file.getChecksum());
     if (file.hasPack()) {
-      adopt(name, Form.PACK, member, digest);
+      List<String> pieces = Lists.reverse(PendingPack.names(planned(name)));
+      List<String> checksums = Manifests.checksums(file);
+      for (int i = 0; i < pieces.size(); i++) {
+        adopt(
+            pieces.get(i),
+            Form.PACK,
+            new Sha256(checksums.get(i)),
+            sparseDigests.getOrDefault(pieces.get(i), ""));
+      }
+      new PendingPack(file(name)).keepShortcuts(file);
     }
     // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
     if (checked.contains(name) || file(name).hasPlain()) {
@@ -334,7 +366,7 @@ public final class UploadAttempt {
           name,
           Form.PLAIN,
           file.hasPack() ? SetFiles.nameOf(file) : member,
-          file.hasPack() ? file.getPack().getSparseDigest() : digest);
+          file.hasPack() ? SetFiles.digestOf(file) : digest);
     }
   }
 

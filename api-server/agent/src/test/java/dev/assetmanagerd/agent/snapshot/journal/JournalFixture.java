@@ -197,7 +197,7 @@ public abstract class JournalFixture {
   static void link(ParentFile old, Publication.Builder entry, PendingFiles files)
       throws IOException {
     old.linkInto(files, MEMORY);
-    if (old.links().containsKey(Form.LINK)) {
+    if (!old.packed()) {
       entry.putLinkedNanos(MEMORY, PendingFiles.modifiedNanos(files.path(MEMORY, Form.LINK)));
     }
   }

@@ -25,6 +25,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A resume and a pack get the bytes that were accepted, or DATA_LOSS. */
 class PendingFileTest extends JournalFixture {
+  private static final SetFile PLANNED = SetFile.newBuilder().setName(MEMORY).build();
+
   private void assertLost(int moment) {
     String message = "DATA_LOSS: file \"memory\" of snapshot \"s" + moment + "\"";
     assertThatThrownBy(() -> file(moment).hold()).hasMessageStartingWith(message);
@@ -113,10 +116,10 @@ class PendingFileTest extends JournalFixture {
     assertPacks(1);
     assertResumes(1);
     restart();
-    assertThat(new PendingPack(file(1)).isIntact()).isTrue();
+    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isTrue();
     harm.to(file(1).path(Form.PLAIN));
     harm.to(file(1).path(Form.PACK));
-    assertThat(new PendingPack(file(1)).isIntact()).isFalse();
+    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isFalse();
     assertPacks(1);
     assertResumes(1);
   }
@@ -172,8 +175,8 @@ class PendingFileTest extends JournalFixture {
             .setParent(parent)
             .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
     try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
-      assertThat(old.links()).containsOnlyKeys(Form.LINK_PACK, Form.LINK_BASE);
-      assertThat(old.links().get(Form.LINK_PACK).blob().path())
+      assertThat(old.links()).hasSize(2);
+      assertThat(old.links().get(0).blob().path())
           .hasSameBinaryContentAs(temp.resolve("store/pack"));
       link(old, entry, files);
     }
@@ -211,7 +214,7 @@ class PendingFileTest extends JournalFixture {
     restartWithOldEntry(acceptLinked(second, copy(2, Form.DIFF), full.getContent()));
 
     try (ParentFile parent = file(2).asParent(true).orElseThrow()) {
-      assertThat(parent.links().get(Form.LINK).checksum())
+      assertThat(parent.links().get(0).checksum())
           .contains(PendingFiles.checksumOf(SparseCrc.of(file(1).path(Form.PLAIN))));
     }
   }
@@ -298,18 +301,17 @@ class PendingFileTest extends JournalFixture {
   @ValueSource(ints = {1, 2})
   void earlyPackCountsOnlyWithTheAcceptedBytes(int packedMoment) throws IOException {
     acceptFull(1);
-    SparseCrc crc = new SparseCrc();
-    Packs.Written written =
-        Packs.write(
-            Layers.of(Files.write(temp.resolve("vm"), memory(packedMoment))),
-            Optional.empty(),
-            Files.createFile(file(1).path(Form.EARLY_PACK)),
-            crc);
-    var task = CompletableFuture.completedFuture(new EarlyPack.Result(written, crc.finish()));
+    var task =
+        CompletableFuture.completedFuture(
+            EarlyPack.write(
+                file(1).files(),
+                MEMORY,
+                Layers.of(Files.write(temp.resolve("vm"), memory(packedMoment))),
+                OptionalLong.of(PAGE)));
 
-    assertThat(new EarlyPack(file(1).files(), MEMORY, task).take().isPresent())
+    assertThat(new EarlyPack(file(1).files(), MEMORY, task).take(/* layered= */ true).isPresent())
         .isEqualTo(packedMoment == 1);
-    assertThat(new PendingPack(file(1)).isIntact()).isEqualTo(packedMoment == 1);
+    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isEqualTo(packedMoment == 1);
   }
 
   @Test

@@ -1,0 +1,40 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.packing.WrittenFile;
+import dev.assetmanagerd.set.v1.Pack;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The packs of a file under temporary names.
+ *
+ * @param pieces the lowest first
+ */
+record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> table) {
+  /** Makes them the file's own, and frees the space that was reserved for them. */
+  Pack install(PendingFiles files, String name) throws IOException {
+    List<String> names = PendingPack.names(name, pieces.size());
+    for (int i = 0; i < pieces.size(); i++) {
+      DurableFiles.syncFile(pieces.get(i).path());
+      move(pieces.get(i), files, names.get(i), Form.PACK);
+    }
+    if (table.isPresent()) {
+      move(table.get(), files, name, Form.TABLE);
+    }
+    DurableFiles.discard(files.path(name, Form.PACKING));
+    DurableFiles.discard(files.path(PendingLayers.tableOf(name), Form.PACKING));
+    DurableFiles.syncDirectory(files.directory());
+    return pack;
+  }
+
+  private static void move(WrittenFile draft, PendingFiles files, String name, Form form)
+      throws IOException {
+    files.expect(name, form, draft.crc());
+    Files.move(draft.path(), files.path(name, form), StandardCopyOption.ATOMIC_MOVE);
+  }
+}

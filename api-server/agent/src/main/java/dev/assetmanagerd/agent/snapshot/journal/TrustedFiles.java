@@ -1,0 +1,49 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * The files of a pending save that this process has written or verified, and that have not been
+ * modified since. Thread-safe.
+ */
+public final class TrustedFiles {
+  private final Map<Path, Object> versions = new ConcurrentHashMap<>();
+
+  public void add(Path file) throws IOException {
+    versions.put(file, versionOf(file));
+  }
+
+  boolean contains(Path file) throws IOException {
+    Object version = versions.get(file);
+    return version != null && PendingFiles.holds(() -> version.equals(versionOf(file)));
+  }
+
+  private static Object versionOf(Path file) throws IOException {
+    return Files.readAttributes(file, "fileKey,size,lastModifiedTime");
+  }
+
+  /** Checks a file while a VM waits. A large one is read only if it is not trusted. */
+  boolean check(Path file, PendingFiles.Check byReading) throws IOException {
+    if (contains(file) && PackSizes.isLarge(SparseFiles.dataBytes(file))) {
+      return true;
+    }
+    boolean intact = byReading.run();
+    if (intact) {
+      add(file);
+    } else {
+      versions.remove(file);
+    }
+    return intact;
+  }
+
+  /** Call this at any sign of damage, because the files may share blocks. */
+  void clear() {
+    versions.clear();
+  }
+}

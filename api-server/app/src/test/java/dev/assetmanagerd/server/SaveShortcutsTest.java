@@ -1,0 +1,286 @@
+package dev.assetmanagerd.server;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.packing.TinyFilesAreLarge;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.Extents;
+import dev.assetmanagerd.storage.place.Diffs;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Compares every shortcut of saves and resumes with what the guest wrote, and with a full expansion
+ * of the store's blobs. {@code -Dshortcuts.seed} and {@code -Dshortcuts.steps} choose the random
+ * history.
+ */
+@Tag("slow")
+@ExtendWith(TinyFilesAreLarge.class)
+class SaveShortcutsTest extends VmFixture {
+  private final long seed = Long.getLong("shortcuts.seed", 1);
+  private ScratchFileSystem xfs;
+  private ScratchFileSystem ext4;
+  private Random random;
+  private RandomGuest guest;
+  private String name;
+  private TestAgent host;
+  private Path home;
+
+  @BeforeAll
+  void mount() throws Exception {
+    xfs = ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs")));
+    ext4 = ScratchFileSystem.ext4(Files.createDirectory(directory.resolve("ext4")));
+  }
+
+  @AfterAll
+  void unmount() {
+    Stream.of(xfs, ext4)
+        .filter(Objects::nonNull)
+        .forEach(
+            disk ->
+                soon(
+                    () -> {
+                      System.gc(); // only a collection ends the guest's mappings
+                      disk.close();
+                    }));
+  }
+
+  private TestAgent agentOn(String type, String id) throws Exception {
+    Path usual = directory;
+    directory = (type.equals("xfs") ? xfs : ext4).directory();
+    try {
+      return agent(id, "MAX_CACHE_SIZE=60MiB");
+    } finally {
+      directory = usual;
+    }
+  }
+
+  private void boot(String type, String vm) throws Exception {
+    name = vm + "-" + type;
+    random = new Random(seed);
+    host = agentOn(type, name);
+    guest = new RandomGuest(random, upload(name + ".disk", RandomGuest.BYTES));
+    ok(create(name + ".set", "{'name': 'disk', 'assetId': '" + name + ".disk'}"));
+    ok(call(host, "Create", name, ", 'from': '" + name + ".set'"));
+    ok(prepareVm(host, name, "first", ""));
+    home = vm(host, "first");
+    save(host, name, guest.pause(home, false));
+  }
+
+  private void resume(String target) throws Exception {
+    ok(prepareVm(host, name, target, ""));
+    home = vm(host, target);
+    assertGuestsBytes(home);
+  }
+
+  private void assertGuestsBytes(Path files) throws IOException {
+    assertThat(Arrays.mismatch(Files.readAllBytes(files.resolve("disk")), guest.disk))
+        .as("disk in %s, seed %d", files, seed)
+        .isEqualTo(-1);
+    assertThat(Arrays.mismatch(Files.readAllBytes(files.resolve("memory")), guest.memory))
+        .as("memory in %s, seed %d", files, seed)
+        .isEqualTo(-1);
+  }
+
+  /** Waits for the last save, checks it, and returns its memory file. */
+  @CanIgnoreReturnValue
+  private SetFile assertStored() throws Exception {
+    soon(() -> ok(call(host, "Await", name, "")));
+    GetSetResponse.Builder set = GetSetResponse.newBuilder();
+    JsonFormat.parser()
+        .merge(ok(sets(node, "GetSet", "{'id': 'vm:" + name + "'}")).toString(), set);
+    Map<String, Path> blobs = new HashMap<>();
+    set.getMembersList()
+        .forEach(
+            member -> blobs.put(member.getChecksum(), node.blobs().resolve(member.getLocation())));
+    Path expanded = Files.createDirectories(directory.resolve("expanded"));
+    List<SetFile> files = Manifests.files(set.getManifest());
+    for (SetFile file : files) {
+      Packs.expand(
+          file,
+          Lists.transform(Manifests.checksums(file), blobs::get),
+          expanded.resolve(file.getName()));
+    }
+    assertGuestsBytes(expanded);
+    return Maps.uniqueIndex(files, SetFile::getName).get("memory");
+  }
+
+  private Path cached(Sha256 blob) {
+    return host.directory.resolve("cache").resolve(blob.location());
+  }
+
+  /** Changes a byte, but not the time. */
+  private static void flip(Path file, int at) throws IOException {
+    FileTime time = Files.getLastModifiedTime(file);
+    write(file, at, new byte[] {(byte) ~Files.readAllBytes(file)[at]});
+    Files.setLastModifiedTime(file, time);
+  }
+
+  private void loseOrDamageTables() throws IOException {
+    for (Path file : DurableFiles.list(host.directory.resolve("cache/ee"), "*")) {
+      try {
+        byte[] bytes = Files.readAllBytes(file);
+        if (new String(bytes, US_ASCII).startsWith("AMTABL1")) {
+          switch (random.nextInt(4)) {
+            case 0 -> Files.delete(file);
+            case 1 -> resize(file, random.nextInt(bytes.length));
+            default -> flip(file, random.nextInt(bytes.length));
+          }
+        }
+      } catch (NoSuchFileException e) {
+        // The agent has just evicted the table of an older save.
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ext4", "xfs"})
+  void randomHistoryComesBackExactly(String type) throws Exception {
+    boot(type, "random");
+    List<TestAgent> hosts = List.of(host, agentOn(type, name + "-second"));
+    Semaphore uploads = new Semaphore(1);
+    for (TestAgent agent : hosts) {
+      agent.failPoints =
+          point -> {
+            if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+              uploads.acquireUninterruptibly();
+              uploads.release();
+            }
+          };
+      agent.start();
+    }
+    for (int step = 0; step < Integer.getInteger("shortcuts.steps", 10); step++) {
+      uploads.acquireUninterruptibly();
+      try {
+        for (int pending = random.nextInt(3); pending > 0; pending--) {
+          if (runAndSave()) {
+            resume(random.nextBoolean() ? home.getFileName().toString() : "pending" + step);
+          }
+        }
+      } finally {
+        uploads.release();
+      }
+      boolean released = runAndSave();
+      assertStored();
+      if (random.nextInt(4) == 0) {
+        loseOrDamageTables();
+      }
+      if (released && random.nextBoolean()) {
+        resume(home.getFileName().toString());
+      } else if (released) {
+        DurableFiles.deleteRecursively(home);
+        host = hosts.get(random.nextInt(2));
+        resume("moved" + step);
+      }
+    }
+  }
+
+  /** Returns whether the save has released the VM. */
+  private boolean runAndSave() throws Exception {
+    for (int changes = random.nextInt(4); changes > 0; changes--) {
+      guest.changeDisk(home.resolve("disk"));
+    }
+    boolean release = random.nextBoolean();
+    ok(
+        call(
+            host,
+            "Save",
+            name,
+            guest.pause(home, random.nextInt(3) > 0) + (release ? RELEASE : "")));
+    return release;
+  }
+
+  @Test
+  void diskStaysInPlaceUnlessItIsOpenOrHasChanged() throws Exception {
+    boot("ext4", "kept");
+    Path disk = home.resolve("disk");
+    Object inode = Files.getAttribute(disk, "unix:ino");
+    save(host, name, guest.pause(home, true) + RELEASE);
+    resume("first");
+    assertThat(Files.readAttributes(disk, "unix:ino,nlink"))
+        .isEqualTo(Map.of("ino", inode, "nlink", 1));
+
+    save(host, name, guest.pause(home, true) + RELEASE);
+    flip(disk, 5);
+    resume("first");
+
+    save(host, name, guest.pause(home, true) + RELEASE);
+    try (RandomAccessFile oldVmm = new RandomAccessFile(disk.toFile(), "rw")) {
+      resume("first");
+      oldVmm.writeLong(1);
+    }
+    assertGuestsBytes(home);
+  }
+
+  @Test
+  void mergeFetchesADamagedLayerAgain() throws Exception {
+    boot("ext4", "merged");
+    save(host, name, guest.pause(home, true));
+    String layer = assertStored().getChecksum();
+    flip(cached(new Sha256(layer)), 80); // in the bitmap of the pages that become zeros
+
+    for (int saves = 0; Manifests.checksums(assertStored()).contains(layer); saves++) {
+      assertThat(saves).isLessThan(8);
+      save(host, name, guest.pause(home, true));
+    }
+    assertThat(assertStored().getPack().getSizeBytes()).isLessThan(64 * PAGE);
+  }
+
+  @Test
+  void forkSharesTheBlocksOfItsTemplateEvenAfterMerges() throws Exception {
+    boot("xfs", "template");
+    save(host, name, guest.pause(home, true));
+    SetFile template = assertStored();
+    TestAgent first = host;
+    ok(call(host, "Create", "fork", ", 'from': 'vm:" + name + "'"));
+    name = "fork";
+    host = agentOn("xfs", "forking");
+    resume("fork");
+    for (int i = 0; i < 6; i++) {
+      guest.writeDisk(home.resolve("disk"), i * PAGE, bytes(i, PAGE));
+      save(host, name, guest.pause(home, true) + (i == 5 ? RELEASE : ""));
+    }
+    assertThat(Manifests.checksums(assertStored())).containsAll(Manifests.checksums(template));
+
+    host = first;
+    resume("fork");
+
+    assertThat(
+            Diffs.bytes(
+                Extents.differences(cached(SetFiles.nameOf(template)), home.resolve("memory"))
+                    .orElseThrow()))
+        .isLessThan(RandomGuest.BYTES / 2);
+  }
+}

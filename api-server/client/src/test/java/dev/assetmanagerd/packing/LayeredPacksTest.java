@@ -1,0 +1,146 @@
+package dev.assetmanagerd.packing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.set.v1.PackLayer;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.stream.TreeDigest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LayeredPacksTest {
+  private static final int PAGE = 4096;
+  @TempDir Path directory;
+  private int names;
+
+  private Path newPath() {
+    return directory.resolve("file" + names++);
+  }
+
+  private Layers plain(byte[] bytes) throws IOException {
+    return Layers.of(Files.write(newPath(), bytes));
+  }
+
+  private LayerWriter.Written write(byte[] bytes, LayerStack below, Optional<PageTable> known)
+      throws IOException {
+    return new LayerWriter(below, piece -> newPath(), 1)
+        .write(new PageScan(plain(bytes), known, Optional.of(newPath())));
+  }
+
+  private static PageTable table(PageScan.Result result) throws IOException {
+    return PageTable.open(result.table().orElseThrow().path());
+  }
+
+  private byte[] expand(List<Path> members) throws IOException {
+    Path target = newPath();
+    Packs.expand(Packs.describe(members.get(0)), members, target);
+    return Files.readAllBytes(target);
+  }
+
+  @Test
+  void piecesOverAnOldPackAndItsBaseHaveTheDigestOfAFullRead() throws IOException {
+    byte[] bytes = new byte[9 * PAGE + 7];
+    new Random(1).nextBytes(bytes);
+    Path base = Files.write(newPath(), bytes);
+    bytes[0]++;
+    Path pack = Files.createFile(newPath());
+    SetFile old =
+        Packs.write(plain(bytes), Optional.of(new Packs.Base(base, "ab".repeat(32), false)), pack)
+            .toBuilder()
+            .setChecksum("cd".repeat(32))
+            .build();
+    PageTable known =
+        table(
+            new PageScan(
+                    Layers.ofPack(List.of(pack, base)), Optional.empty(), Optional.of(newPath()))
+                .run());
+    bytes = Arrays.copyOf(bytes, (1 << 20) + 5);
+    Arrays.fill(bytes, PAGE, 2 * PAGE, (byte) 0);
+    bytes[1 << 20] = 1;
+
+    LayerWriter.Written layer =
+        write(bytes, LayerStack.ofBase(old, known.dataBytes()), Optional.of(known));
+
+    TreeDigest digest = new TreeDigest();
+    digest.write(ByteBuffer.wrap(bytes));
+    assertThat(layer.file().digest()).isEqualTo(digest.finish());
+    assertThat(layer.stack().pageBytes() - known.dataBytes()).isEqualTo(PAGE);
+    assertThat(layer.describe(old).getBaseChecksum()).isEqualTo("ab".repeat(32));
+    assertThat(layer.describe(old).getLayersList())
+        .extracting(PackLayer::getChecksum)
+        .containsExactly(old.getChecksum(), "");
+    assertThat(
+            Arrays.mismatch(
+                expand(
+                    List.of(
+                        layer.pieces().get(1).path(), layer.pieces().get(0).path(), pack, base)),
+                bytes))
+        .isEqualTo(-1);
+  }
+
+  @Test
+  void damagedLayerIsRejectedOrStillRight() throws IOException {
+    byte[] bytes = new byte[3 * PAGE];
+    bytes[5] = bytes[9000] = 1;
+    byte[] pack =
+        Files.readAllBytes(write(bytes, LayerStack.EMPTY, Optional.empty()).pieces().get(0).path());
+    for (int at = 0; at < pack.length; at++) {
+      Path truncated = Files.write(newPath(), Arrays.copyOf(pack, at));
+      assertThatThrownBy(() -> expand(List.of(truncated))).isInstanceOf(BadPackException.class);
+      byte[] damaged = pack.clone();
+      damaged[at] ^= (byte) (1 << (at % 8));
+      try {
+        assertThat(expand(List.of(Files.write(newPath(), damaged)))).isEqualTo(bytes);
+      } catch (BadPackException expected) {
+        // Only the hints for merges may differ unnoticed.
+      }
+    }
+  }
+
+  @Test
+  void fingerprintsDependOnEveryBit() {
+    Fingerprints fingerprints = Fingerprints.random();
+    Set<ByteBuffer> seen = new HashSet<>();
+    byte[] page = new byte[PAGE];
+    for (int bit = 0; bit < PAGE * 8; bit++) {
+      byte[] fingerprint = new byte[Fingerprints.BYTES];
+      page[bit / 8] = (byte) (1 << (bit % 8));
+      fingerprints.put(page, 0, fingerprint, 0);
+      page[bit / 8] = 0;
+      seen.add(ByteBuffer.wrap(fingerprint));
+    }
+    assertThat(seen.size()).isEqualTo(PAGE * 8);
+  }
+
+  @Test
+  void mergesKeepUploadsAndLayersFewAndLeaveATemplateAlone() {
+    LayerStack template =
+        LayerStack.EMPTY
+            .with(new LayerStack.Generation(3, 10_000, false))
+            .with(new LayerStack.Generation(1, 1, false))
+            .forked();
+    LayerStack stack = template;
+    long uploaded = 0;
+    for (int save = 0; save < 500; save++) {
+      LayerStack grown = stack.with(new LayerStack.Generation(1, 1, false));
+      LayerStack below = grown.belowMerge().orElse(stack);
+      long bytes = grown.pageBytes() - below.pageBytes();
+      stack = below.with(new LayerStack.Generation(1, bytes, false));
+      uploaded += bytes;
+      assertThat(stack.generations()).hasSizeLessThanOrEqualTo(16);
+    }
+    assertThat(uploaded).isLessThan(4 * 500);
+    assertThat(stack.foundation()).isEqualTo(template);
+  }
+}

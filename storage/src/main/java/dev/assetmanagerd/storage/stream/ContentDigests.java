@@ -1,0 +1,47 @@
+package dev.assetmanagerd.storage.stream;
+
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import java.io.IOException;
+
+/**
+ * The ways to verify a local file whose SHA-256 is unknown, as one word. Without a prefix, it is a
+ * {@link SparseDigest}. This is stored format.
+ */
+public final class ContentDigests {
+  private static final String TREE = "tree:";
+  private static final String CRC = "crc:";
+
+  private ContentDigests() {}
+
+  public static String ofTree(String treeDigest) {
+    return TREE + treeDigest;
+  }
+
+  /** Only for a file that never leaves this host. */
+  public static String ofCrc(int sparseCrc) {
+    return CRC + Integer.toHexString(sparseCrc);
+  }
+
+  /** Passes all bytes of a file to a sink. */
+  public interface Source {
+    void copyTo(ByteSink sink) throws IOException;
+  }
+
+  /** Compares bytes with a digest, or with their SHA-256 if the digest is empty. */
+  public static boolean matches(Source bytes, String sha256, String digest) throws IOException {
+    if (digest.startsWith(TREE)) {
+      TreeDigest tree = new TreeDigest();
+      bytes.copyTo(tree);
+      return digest.equals(ofTree(tree.finish()));
+    }
+    if (digest.startsWith(CRC)) {
+      SparseCrc crc = new SparseCrc();
+      bytes.copyTo(crc);
+      return digest.equals(ofCrc(crc.finish()));
+    }
+    Digests digests = Digests.toVerify(digest);
+    bytes.copyTo(digests);
+    return digests.finish().matches(sha256, digest);
+  }
+}
