@@ -1,6 +1,7 @@
 package dev.assetmanagerd.simulation;
 
 import com.google.common.collect.Lists;
+import dev.assetmanagerd.packing.TinyFilesAreLarge;
 import dev.assetmanagerd.simulation.Incident.RegistryFault;
 import dev.assetmanagerd.simulation.Incident.StoreFault;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -11,6 +12,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -18,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * eight consecutive seeds combine each fault of the registry with each fault of the store.
  */
 @Tag("slow")
+@ExtendWith(TinyFilesAreLarge.class)
 class RecoverySimulationTest {
   private static final String POLL_INTERVAL = "assetmanagerd.store-poll-millis";
   private static final int ROUNDS = 4;

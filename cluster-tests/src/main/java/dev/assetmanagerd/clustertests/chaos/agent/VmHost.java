@@ -5,6 +5,7 @@ import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
+import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
@@ -85,6 +86,8 @@ record VmHost(
     Path names =
         Files.writeString(directory.resolve("hosts-" + id), "127.0.0.1 localhost relay.test\n");
     program.add(1, "-Djdk.net.hosts.file=" + names);
+    // The VMs are tiny, and would otherwise get neither layers nor the shortcuts for large files.
+    program.add(1, "-D" + PackSizes.SMALL_PROPERTY + "=256");
     var process = new AgentProcess(nodes, directory.resolve(id), options, program, true);
     all.register(process::close);
     ManagedChannel channel =
