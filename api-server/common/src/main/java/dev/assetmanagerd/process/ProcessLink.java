@@ -55,7 +55,7 @@ public final class ProcessLink implements AutoCloseable {
 
               @Override
               public void channelInactive(ChannelHandlerContext context) {
-                received.add(new EOFException("the other process has ended"));
+                received.add(new EOFException("the other agent process has ended"));
               }
 
               @Override
@@ -101,7 +101,7 @@ public final class ProcessLink implements AutoCloseable {
   /** The other process. */
   public ProcessHandle peer() throws IOException {
     return ProcessHandle.of(channel.peerCredentials().pid())
-        .orElseThrow(() -> new EOFException("the other process has ended"));
+        .orElseThrow(() -> new EOFException("the other agent process has ended"));
   }
 
   public boolean isOpen() {

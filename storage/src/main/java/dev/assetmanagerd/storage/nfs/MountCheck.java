@@ -38,7 +38,7 @@ public final class MountCheck {
         throw new IOException(
             "a "
                 + below.description()
-                + " is inside of it; files have to be renamed into there, which needs one mount");
+                + " is inside the blob store; the store must be on one mount to rename its files");
       }
     }
     return mount;

@@ -94,7 +94,8 @@ final class CopyJob {
   void await(BooleanSupplier awaited) throws IOException {
     while (Await.failure(done, POLL_INTERVAL).orElse(null) instanceof TimeoutException) {
       if (!awaited.getAsBoolean()) {
-        throw new InterruptedIOException("the caller gave up; the next one gets the copy");
+        throw new InterruptedIOException(
+            "the caller stopped waiting; copying continues, and a retry reuses the copy");
       }
     }
     Await.result(done, Await.FOREVER, Await::asIo);

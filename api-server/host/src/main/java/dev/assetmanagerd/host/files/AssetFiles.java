@@ -415,7 +415,7 @@ public final class AssetFiles {
                       ApiErrors.failedPrecondition(
                           "asset "
                               + asset.getId()
-                              + ": its store has no files on this host, and this node has no cache"));
+                              + ": its store is remote, and this node has no cache to download it into"));
       AssetErrors.checkSize(asset, Files.size(file));
       if (isDamaged(asset, file)) {
         throw AssetErrors.wrong(asset);
