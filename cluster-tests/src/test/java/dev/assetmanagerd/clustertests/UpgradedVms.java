@@ -30,6 +30,9 @@ final class UpgradedVms implements AutoCloseable {
   private static final int PAGE = 4096;
   private static final int PAGES = 64;
 
+/** Enough for layered packs. */
+private static final int LARGE_PAGES = 300;
+
   private final TestCluster cluster;
   private final Path work;
   private final Path oldTree;
@@ -49,7 +52,7 @@ final class UpgradedVms implements AutoCloseable {
 
   // Only for a release with owners.
   private final Vm ownedTraveller = new Vm("owned-traveller");
-  private final Vm ownedRunning = new Vm("owned-running");
+  private final Vm ownedRunning = new Vm("owned-running"); private final Vm large = new Vm("large", LARGE_PAGES);
 
   UpgradedVms(TestCluster cluster, Path work, Path oldTree, int oldLevel) {
     this.oldHasOwners = oldLevel >= OWNERS_LEVEL;
@@ -109,7 +112,25 @@ final class UpgradedVms implements AutoCloseable {
     }
   }
 
-  /** The refused claim must not hinder later pauses. */
+  /** Until the level is raised, a new agent writes what an old one can read. */
+void assertLayersWaitForTheirLevel() throws IOException {
+if (oldHasOwners) {
+ large.bootAndSave(alwaysNew, "");
+ large.saveDiff(" --release");
+ large.resume(alwaysOld, "vm prepare ");
+ large.saveDiff(" --release");
+}}
+
+/** The layers build on the old agent's packs. Its refusal must not leave it as the owner. */
+void assertOldAgentRejectsLayers() throws IOException {
+ large.resume(alwaysNew, "vm prepare ");
+ large.saveDiff(" --release");
+ alwaysOld.refuses("vm prepare large --monitor firecracker --target " + newDirectory(), "layered packs; upgrade this host's agent");
+ await("the VM is free").atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(alwaysNew.ok("vm get -o json large")).contains("\"free\""));
+ large.resume(upgraded, "vm prepare ");
+}
+
+/** The refused claim must not hinder later pauses. */
   void assertVmCallsNeedTheirLevel(String advice) {
     if (oldHasOwners) {
       return;
@@ -202,14 +223,14 @@ final class UpgradedVms implements AutoCloseable {
   /** Writes what a guest and Firecracker would write, and remembers it. */
   private final class Vm {
     private final String name;
-    private final byte[] memory = bytes(PAGES * PAGE);
-    private final Map<String, byte[]> files =
-        new HashMap<>(Map.of("vmlinux", kernel, "memory", memory));
+    private final byte[] memory;
+    private final Map<String, byte[]> files;
     private Agent agent = upgraded;
     private Path directory = Path.of("");
 
-    Vm(String name) {
-      this.name = name;
+    Vm(String name) { this(name, PAGES); }
+
+Vm(String name, int pages) { this.name = name; this.memory = bytes(pages * PAGE); this.files = new HashMap<>(Map.of("vmlinux", kernel, "memory", memory));
     }
 
     void bootAndPublish(Agent host) throws IOException {

@@ -160,10 +160,8 @@ public final class Bucket implements AutoCloseable {
         putOnce(signed.get(), file);
         return;
       } catch (IOException e) {
-        if (attempt == PUT_ATTEMPTS || !isTransient(e) || !Answers.isAwaited()) {
-          throw failed(e);
-        }
-        Await.opens(new CountDownLatch(1), PUT_RETRIES.pause(attempt - 1));
+        boolean again = attempt < PUT_ATTEMPTS && isTransient(e) && Answers.isAwaited();
+if (!again || !Await.pause(PUT_RETRIES.pause(attempt - 1))) { throw failed(e); }
       }
     }
   }

@@ -16,17 +16,17 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** A private directory for the packs and bases of one command. Closing it deletes them. */
-final class PackDirectory implements AutoCloseable {
+public final class PackDirectory implements AutoCloseable {
   private final Supplier<Path> parent;
   private final Thread cleaner = new Thread(this::delete);
   private volatile @Nullable Path directory;
 
   /** Creates nothing until a file is needed. */
-  PackDirectory(Supplier<Path> parent) {
+  public PackDirectory(Supplier<Path> parent) {
     this.parent = parent;
   }
 
-  Path newFile() throws IOException {
+  public Path newFile() throws IOException {
     if (directory == null) {
       directory = Files.createTempDirectory(parent.get(), ".packs");
       Runtime.getRuntime().addShutdownHook(cleaner);

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cli.set;
 
+import dev.assetmanagerd.manifest.SetContent;
+import java.util.ArrayList;
+import java.util.Map;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.asset.Download;
 import dev.assetmanagerd.cli.base.OutputFile;
@@ -90,7 +93,7 @@ final class SetDownloadCommand extends RemoteCommand {
             .toList();
     Table table = new Table("PATH", "SIZE");
     for (SetFile file : files) {
-      download(file, client);
+      download(file, SetContent.idsOf(set.getMembersList()), client);
       table.add(directory.resolve(file.getName()), Table.size(file.getSizeBytes()));
     }
     Path part = directory.resolve(UUID.randomUUID() + ".part");
@@ -103,25 +106,16 @@ final class SetDownloadCommand extends RemoteCommand {
     return print(set, table);
   }
 
-  private void download(SetFile file, NodeClient client) throws IOException {
+  private void download(SetFile file, Map<String, String> ids, NodeClient client) throws IOException {
     OutputFile target = file.getSecret() ? target(file.getName()).secret() : target(file.getName());
     if (!file.hasPack()) {
       new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err()).to(target, client);
       return;
     }
     try (PackDirectory packs = new PackDirectory(() -> directory)) {
-      Path pack =
-          packs
-              .download(file.getAssetId(), file.getChecksum(), client, progress, err())
-              .orElseThrow();
-      Optional<Path> base =
-          packs.download(
-              file.getPack().getBaseId(),
-              file.getPack().getBaseChecksum(),
-              client,
-              progress,
-              err());
-      ExpandCommand.expand(file, pack, base, directory.resolve(file.getName()), target);
+      List<Path> members = new ArrayList<>();
+for (String checksum : Manifests.checksums(file)) { members.add(packs.download(ids.getOrDefault(checksum, ""), checksum, client, progress, err()).orElseThrow()); }
+ExpandCommand.expand(file, members, directory.resolve(file.getName()), target);
     } catch (BadPackException e) {
       throw new CallFailedException(Status.Code.DATA_LOSS, file.getName() + ": " + e.getMessage());
     }

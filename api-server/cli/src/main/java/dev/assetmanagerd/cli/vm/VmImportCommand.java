@@ -1,5 +1,8 @@
 package dev.assetmanagerd.cli.vm;
 
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
+
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -62,7 +65,10 @@ import picocli.CommandLine.Parameters;
 final class VmImportCommand extends RemoteCommand {
   private static final Duration CLEANUP_TIMEOUT = Duration.ofMinutes(1);
 
-  private record Member(String checksum, boolean secret) {}
+  /** The first format level with layered packs. */
+private static final int LAYERS_LEVEL = 9;
+
+private record Member(String checksum, boolean secret) {}
 
   private final Map<Member, String> memberIds = new HashMap<>();
   private final List<String> carriers = new ArrayList<>();
@@ -103,9 +109,10 @@ final class VmImportCommand extends RemoteCommand {
     options = vm.getOptions();
     requireAllowed(client);
     directory.verify(vm);
-    try {
+boolean flatten = mustFlatten(client, vm);
+try (FlatPacks packs = new FlatPacks(directory)) {
       for (ExportedSave save : Lists.reverse(vm.getSavesList())) {
-        upload(client, save);
+        upload(client, flatten && FlatPacks.hasLayers(save.getManifest()) ? packs.flatten(save) : save, packs);
         delete(client, carriers);
       }
       VmResponse response = register(client);
@@ -145,7 +152,14 @@ final class VmImportCommand extends RemoteCommand {
         "the VM \"" + name + "\" exists; choose another name with --name");
   }
 
-  private VmResponse register(NodeClient client) {
+  private boolean mustFlatten(NodeClient client, ExportedVm vm) {
+if (vm.getSavesList().stream().noneMatch(save -> FlatPacks.hasLayers(save.getManifest()))
+ || client.read(ClusterServiceGrpc.getGetClusterStatusMethod(), GetClusterStatusRequest.getDefaultInstance()).getNodesList().stream().anyMatch(node -> node.getFormatLevel() >= LAYERS_LEVEL)) { return false; }
+warn(List.of("the cluster is below format level " + LAYERS_LEVEL + ", so layered saves are repacked, and lose any signatures"));
+return true;
+}
+
+private VmResponse register(NodeClient client) {
     var request =
         ImportVmRequest.newBuilder()
             .setName(name)
@@ -165,7 +179,7 @@ final class VmImportCommand extends RemoteCommand {
     }
   }
 
-  private void upload(NodeClient client, ExportedSave save) {
+  private void upload(NodeClient client, ExportedSave save, FlatPacks packs) {
     Manifest manifest =
         Manifests.map(
             save.getManifest(),
@@ -182,7 +196,7 @@ final class VmImportCommand extends RemoteCommand {
                         new Member(checksum, secret),
                         member ->
                             find(client, member)
-                                .orElseGet(() -> carry(client, member, file.getName()))));
+                                .orElseGet(() -> carry(client, member, file.getName(), packs.blob(checksum)))));
               }
               return Manifests.withIds(file, ids);
             });
@@ -217,8 +231,7 @@ final class VmImportCommand extends RemoteCommand {
   }
 
   /** Uploads a member, and returns its id. */
-  private String carry(NodeClient client, Member member, String file) {
-    Path blob = new ExportDirectory(path).blob(member.checksum());
+  private String carry(NodeClient client, Member member, String file, Path blob) {
     CreateSetRequest.Builder set = newSet(carriers);
     set.getManifestBuilder()
         .addVariantsBuilder()
