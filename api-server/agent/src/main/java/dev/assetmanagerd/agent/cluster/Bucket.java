@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.cluster;
 
+import org.apache.hc.client5.http.ConnectTimeoutException;
+import java.net.SocketTimeoutException;
 import com.google.common.base.Ascii;
 import com.google.common.base.Suppliers;
 import com.google.common.base.Throwables;
@@ -291,9 +293,9 @@ if (!again || !Await.pause(PUT_RETRIES.pause(attempt - 1))) { throw failed(e); }
     if (e instanceof HttpResponseException answer) {
       return answer.getStatusCode() >= 500 || answer.getStatusCode() == 429;
     }
-    boolean unreachable = e instanceof ConnectException || e instanceof NoRouteToHostException;
+    boolean unreachable = e instanceof ConnectException || e instanceof NoRouteToHostException || e instanceof ConnectTimeoutException;
     return !unreachable
-        && (e instanceof NoHttpResponseException
+        && (e instanceof NoHttpResponseException || e instanceof SocketTimeoutException
             || Throwables.getRootCause(e) instanceof SocketException);
   }
 

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.CompletionService;
+import dev.assetmanagerd.call.Deadlines;
+import java.util.concurrent.TimeUnit;
+import io.grpc.Deadline;
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
 import dev.assetmanagerd.agent.cluster.Bucket;
@@ -33,7 +38,7 @@ import java.util.concurrent.TimeoutException;
 
 /** Puts the packs of a save straight into the bucket, several at a time. For one caller. */
 final class BucketUpload implements AutoCloseable {
-  private static final int PARALLEL_PACKS = 4;
+  private static final int PARALLEL_PACKS = 4; private static final Duration DEFAULT_RENEWAL = Duration.ofMinutes(2);
 
   /** Registers the save whose packs are in the bucket. */
   interface Registration {
@@ -114,29 +119,27 @@ final class BucketUpload implements AutoCloseable {
 
   /** Signatures and reservations last minutes, so a long upload renews them. */
   private void putMissing(SignSnapshotRequest renewal) throws IOException {
-    List<ListenableFuture<Integer>> puts = new ArrayList<>();
-    for (int i = 0; i < names.size(); i++) {
-      int index = i;
-      if (!signed.getPresentList().contains(index)) {
-        puts.add(
-            Futures.submit(
-                transfers.wrap(
-                    () -> {
-                      bucket.put(
-                          () -> signed.getPuts(index), files.path(names.get(index), Form.PACK));
-                      return index;
-                    }),
-                threads));
-      }
-    }
-    Future<List<Integer>> all = Futures.allAsList(puts);
-    Duration interval =
-        signed.getRenewMillis() > 0 ? Duration.ofMillis(signed.getRenewMillis()) : Await.FOREVER;
-    while (Await.failure(all, interval).orElse(null) instanceof TimeoutException) {
-      sign(renewal);
-    }
-    var unused = Await.result(all, Await.FOREVER, Await::asIoOrThrow);
-  }
+    CompletionService<Integer> puts = new ExecutorCompletionService<>(threads);
+int left = 0;
+for (int i = 0; i < names.size(); i++) {
+ int index = i;
+ if (!signed.getPresentList().contains(index)) {
+  var unused = puts.submit(transfers.wrap(() -> { bucket.put(() -> signed.getPuts(index), files.path(names.get(index), Form.PACK)); return index; }));
+  left++;
+ }
+}
+try {
+ Deadline renew = nextRenewal();
+ while (left > 0) {
+  Future<Integer> done = puts.poll(Deadlines.left(renew).toNanos(), TimeUnit.NANOSECONDS);
+  if (done == null) { sign(renewal); renew = nextRenewal(); }
+  else { var unused = Await.result(done, Await.FOREVER, Await::asIoOrThrow); left--; }
+ }
+} catch (InterruptedException e) { throw Await.interrupted("for the bucket", e); }
+}
+
+/** An older node names no interval. */
+private Deadline nextRenewal() { return Deadlines.after(signed.getRenewMillis() > 0 ? Duration.ofMillis(signed.getRenewMillis()) : DEFAULT_RENEWAL); }
 
   /**
    * The store checks the bytes against this, so they only have to be right while they are hashed.
