@@ -114,7 +114,8 @@ final class RollingUpgradeTest {
       upgrade(cluster, leader, loops);
       if (vms != null) {
         vms.pauseOnBothReleases();
-        vms.assertVmCallsNeedTheirLevel("cluster upgrade"); vms.assertLayersWaitForTheirLevel();
+        vms.assertVmCallsNeedTheirLevel("cluster upgrade");
+        vms.assertLayersWaitForTheirLevel();
       }
 
       Cli.ok(nodes, "cluster upgrade");
@@ -136,7 +137,8 @@ final class RollingUpgradeTest {
       vms.pauseOnBothReleases();
       vms.goOnUnderBothApis();
       if (oldLevel >= UpgradedVms.OWNERS_LEVEL) {
-        vms.saveAcrossADowngrade(); vms.assertOldAgentRejectsLayers();
+        vms.saveAcrossADowngrade();
+        vms.assertOldAgentRejectsLayers();
       } else {
         vms.assertOldAgentLeavesClaimedVmsAlone();
       }

@@ -30,8 +30,8 @@ final class UpgradedVms implements AutoCloseable {
   private static final int PAGE = 4096;
   private static final int PAGES = 64;
 
-/** Enough for layered packs. */
-private static final int LARGE_PAGES = 300;
+  /** Enough for layered packs. */
+  private static final int LARGE_PAGES = 300;
 
   private final TestCluster cluster;
   private final Path work;
@@ -52,7 +52,8 @@ private static final int LARGE_PAGES = 300;
 
   // Only for a release with owners.
   private final Vm ownedTraveller = new Vm("owned-traveller");
-  private final Vm ownedRunning = new Vm("owned-running"); private final Vm large = new Vm("large", LARGE_PAGES);
+  private final Vm ownedRunning = new Vm("owned-running");
+  private final Vm large = new Vm("large", LARGE_PAGES);
 
   UpgradedVms(TestCluster cluster, Path work, Path oldTree, int oldLevel) {
     this.oldHasOwners = oldLevel >= OWNERS_LEVEL;
@@ -113,24 +114,29 @@ private static final int LARGE_PAGES = 300;
   }
 
   /** Until the level is raised, a new agent writes what an old one can read. */
-void assertLayersWaitForTheirLevel() throws IOException {
-if (oldHasOwners) {
- large.bootAndSave(alwaysNew, "");
- large.saveDiff(" --release");
- large.resume(alwaysOld, "vm prepare ");
- large.saveDiff(" --release");
-}}
+  void assertLayersWaitForTheirLevel() throws IOException {
+    if (oldHasOwners) {
+      large.bootAndSave(alwaysNew, "");
+      large.saveDiff(" --release");
+      large.resume(alwaysOld, "vm prepare ");
+      large.saveDiff(" --release");
+    }
+  }
 
-/** The layers build on the old agent's packs. Its refusal must not leave it as the owner. */
-void assertOldAgentRejectsLayers() throws IOException {
- large.resume(alwaysNew, "vm prepare ");
- large.saveDiff(" --release");
- alwaysOld.refuses("vm prepare large --monitor firecracker --target " + newDirectory(), "layered packs; upgrade this host's agent");
- await("the VM is free").atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(alwaysNew.ok("vm get -o json large")).contains("\"free\""));
- large.resume(upgraded, "vm prepare ");
-}
+  /** The layers build on the old agent's packs. Its refusal must not leave it as the owner. */
+  void assertOldAgentRejectsLayers() throws IOException {
+    large.resume(alwaysNew, "vm prepare ");
+    large.saveDiff(" --release");
+    alwaysOld.refuses(
+        "vm prepare large --monitor firecracker --target " + newDirectory(),
+        "layered packs; upgrade this host's agent");
+    await("the VM is free")
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() -> assertThat(alwaysNew.ok("vm get -o json large")).contains("\"free\""));
+    large.resume(upgraded, "vm prepare ");
+  }
 
-/** The refused claim must not hinder later pauses. */
+  /** The refused claim must not hinder later pauses. */
   void assertVmCallsNeedTheirLevel(String advice) {
     if (oldHasOwners) {
       return;
@@ -228,9 +234,14 @@ void assertOldAgentRejectsLayers() throws IOException {
     private Agent agent = upgraded;
     private Path directory = Path.of("");
 
-    Vm(String name) { this(name, PAGES); }
+    Vm(String name) {
+      this(name, PAGES);
+    }
 
-Vm(String name, int pages) { this.name = name; this.memory = bytes(pages * PAGE); this.files = new HashMap<>(Map.of("vmlinux", kernel, "memory", memory));
+    Vm(String name, int pages) {
+      this.name = name;
+      this.memory = bytes(pages * PAGE);
+      this.files = new HashMap<>(Map.of("vmlinux", kernel, "memory", memory));
     }
 
     void bootAndPublish(Agent host) throws IOException {

@@ -125,8 +125,9 @@ class ManyVmsTest extends SnapshotFixture {
     store(source, how + "-0", of(how, MEMORY));
 
     assertThat(resume(target, "vm:" + how)).isEqualTo(memory);
-    assertThat(target.metric("assetmanager_agent_bucket_fallbacks_total{direction=\"download\"}")).isOne();
-assertThat(target.metric(FROM_NODE)).isGreaterThan(5 * MIB);
+    assertThat(target.metric("assetmanager_agent_bucket_fallbacks_total{direction=\"download\"}"))
+        .isOne();
+    assertThat(target.metric(FROM_NODE)).isGreaterThan(5 * MIB);
     soon(() -> assertThat(hosts()).contains("cannot use the bucket").doesNotContain("X-Amz"));
   }
 

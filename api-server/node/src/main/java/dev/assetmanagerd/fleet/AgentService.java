@@ -287,7 +287,10 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
                 .thenApplyAsync(
                     described -> {
                       found.forEach(one -> described.addAssets(known(one)));
-                      return described.setLineage(lineage()).build();
+                      return described
+                          .setLineage(lineage())
+                          .setSignsRequests(direct.isOffered())
+                          .build();
                     },
                     answering));
   }

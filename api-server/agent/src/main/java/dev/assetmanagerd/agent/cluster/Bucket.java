@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent.cluster;
 
-import org.apache.hc.client5.http.ConnectTimeoutException;
-import java.net.SocketTimeoutException;
 import com.google.common.base.Ascii;
 import com.google.common.base.Suppliers;
 import com.google.common.base.Throwables;
@@ -21,6 +19,7 @@ import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.NoRouteToHostException;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -30,11 +29,11 @@ import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import org.apache.hc.client5.http.ConnectTimeoutException;
 import org.apache.hc.client5.http.HttpResponseException;
 import org.apache.hc.client5.http.classic.methods.HttpUriRequestBase;
 import org.apache.hc.client5.http.config.ConnectionConfig;
@@ -163,7 +162,9 @@ public final class Bucket implements AutoCloseable {
         return;
       } catch (IOException e) {
         boolean again = attempt < PUT_ATTEMPTS && isTransient(e) && Answers.isAwaited();
-if (!again || !Await.pause(PUT_RETRIES.pause(attempt - 1))) { throw failed(e); }
+        if (!again || !Await.pause(PUT_RETRIES.pause(attempt - 1))) {
+          throw failed(e);
+        }
       }
     }
   }
@@ -293,9 +294,13 @@ if (!again || !Await.pause(PUT_RETRIES.pause(attempt - 1))) { throw failed(e); }
     if (e instanceof HttpResponseException answer) {
       return answer.getStatusCode() >= 500 || answer.getStatusCode() == 429;
     }
-    boolean unreachable = e instanceof ConnectException || e instanceof NoRouteToHostException || e instanceof ConnectTimeoutException;
+    boolean unreachable =
+        e instanceof ConnectException
+            || e instanceof NoRouteToHostException
+            || e instanceof ConnectTimeoutException;
     return !unreachable
-        && (e instanceof NoHttpResponseException || e instanceof SocketTimeoutException
+        && (e instanceof NoHttpResponseException
+            || e instanceof SocketTimeoutException
             || Throwables.getRootCause(e) instanceof SocketException);
   }
 

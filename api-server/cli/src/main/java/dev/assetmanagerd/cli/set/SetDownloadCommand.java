@@ -1,8 +1,5 @@
 package dev.assetmanagerd.cli.set;
 
-import dev.assetmanagerd.manifest.SetContent;
-import java.util.ArrayList;
-import java.util.Map;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.asset.Download;
 import dev.assetmanagerd.cli.base.OutputFile;
@@ -12,6 +9,7 @@ import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -23,10 +21,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -106,7 +105,8 @@ final class SetDownloadCommand extends RemoteCommand {
     return print(set, table);
   }
 
-  private void download(SetFile file, Map<String, String> ids, NodeClient client) throws IOException {
+  private void download(SetFile file, Map<String, String> ids, NodeClient client)
+      throws IOException {
     OutputFile target = file.getSecret() ? target(file.getName()).secret() : target(file.getName());
     if (!file.hasPack()) {
       new Download(file.getAssetId(), 0, 0, file.getChecksum(), progress, err()).to(target, client);
@@ -114,8 +114,13 @@ final class SetDownloadCommand extends RemoteCommand {
     }
     try (PackDirectory packs = new PackDirectory(() -> directory)) {
       List<Path> members = new ArrayList<>();
-for (String checksum : Manifests.checksums(file)) { members.add(packs.download(ids.getOrDefault(checksum, ""), checksum, client, progress, err()).orElseThrow()); }
-ExpandCommand.expand(file, members, directory.resolve(file.getName()), target);
+      for (String checksum : Manifests.checksums(file)) {
+        members.add(
+            packs
+                .download(ids.getOrDefault(checksum, ""), checksum, client, progress, err())
+                .orElseThrow());
+      }
+      ExpandCommand.expand(file, members, directory.resolve(file.getName()), target);
     } catch (BadPackException e) {
       throw new CallFailedException(Status.Code.DATA_LOSS, file.getName() + ": " + e.getMessage());
     }

@@ -1,8 +1,5 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
-import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
-
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -17,6 +14,8 @@ import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
+import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.manifest.SetUpload;
@@ -66,9 +65,9 @@ final class VmImportCommand extends RemoteCommand {
   private static final Duration CLEANUP_TIMEOUT = Duration.ofMinutes(1);
 
   /** The first format level with layered packs. */
-private static final int LAYERS_LEVEL = 9;
+  private static final int LAYERS_LEVEL = 9;
 
-private record Member(String checksum, boolean secret) {}
+  private record Member(String checksum, boolean secret) {}
 
   private final Map<Member, String> memberIds = new HashMap<>();
   private final List<String> carriers = new ArrayList<>();
@@ -109,10 +108,13 @@ private record Member(String checksum, boolean secret) {}
     options = vm.getOptions();
     requireAllowed(client);
     directory.verify(vm);
-boolean flatten = mustFlatten(client, vm);
-try (FlatPacks packs = new FlatPacks(directory)) {
+    boolean flatten = mustFlatten(client, vm);
+    try (FlatPacks packs = new FlatPacks(directory)) {
       for (ExportedSave save : Lists.reverse(vm.getSavesList())) {
-        upload(client, flatten && FlatPacks.hasLayers(save.getManifest()) ? packs.flatten(save) : save, packs);
+        upload(
+            client,
+            flatten && FlatPacks.hasLayers(save.getManifest()) ? packs.flatten(save) : save,
+            packs);
         delete(client, carriers);
       }
       VmResponse response = register(client);
@@ -153,13 +155,25 @@ try (FlatPacks packs = new FlatPacks(directory)) {
   }
 
   private boolean mustFlatten(NodeClient client, ExportedVm vm) {
-if (vm.getSavesList().stream().noneMatch(save -> FlatPacks.hasLayers(save.getManifest()))
- || client.read(ClusterServiceGrpc.getGetClusterStatusMethod(), GetClusterStatusRequest.getDefaultInstance()).getNodesList().stream().anyMatch(node -> node.getFormatLevel() >= LAYERS_LEVEL)) { return false; }
-warn(List.of("the cluster is below format level " + LAYERS_LEVEL + ", so layered saves are repacked, and lose any signatures"));
-return true;
-}
+    if (vm.getSavesList().stream().noneMatch(save -> FlatPacks.hasLayers(save.getManifest()))
+        || client
+            .read(
+                ClusterServiceGrpc.getGetClusterStatusMethod(),
+                GetClusterStatusRequest.getDefaultInstance())
+            .getNodesList()
+            .stream()
+            .anyMatch(node -> node.getFormatLevel() >= LAYERS_LEVEL)) {
+      return false;
+    }
+    warn(
+        List.of(
+            "the cluster is below format level "
+                + LAYERS_LEVEL
+                + ", so layered saves are repacked, and lose any signatures"));
+    return true;
+  }
 
-private VmResponse register(NodeClient client) {
+  private VmResponse register(NodeClient client) {
     var request =
         ImportVmRequest.newBuilder()
             .setName(name)
@@ -196,7 +210,13 @@ private VmResponse register(NodeClient client) {
                         new Member(checksum, secret),
                         member ->
                             find(client, member)
-                                .orElseGet(() -> carry(client, member, file.getName(), packs.blob(checksum)))));
+                                .orElseGet(
+                                    () ->
+                                        carry(
+                                            client,
+                                            member,
+                                            file.getName(),
+                                            packs.blob(checksum)))));
               }
               return Manifests.withIds(file, ids);
             });

@@ -1,18 +1,12 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
-import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.CompletionService;
-import dev.assetmanagerd.call.Deadlines;
-import java.util.concurrent.TimeUnit;
-import io.grpc.Deadline;
-import com.google.common.util.concurrent.Futures;
-import com.google.common.util.concurrent.ListenableFuture;
 import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -25,20 +19,23 @@ import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Channel;
 import io.grpc.Context;
+import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletionService;
+import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.TimeUnit;
 
 /** Puts the packs of a save straight into the bucket, several at a time. For one caller. */
 final class BucketUpload implements AutoCloseable {
-  private static final int PARALLEL_PACKS = 4; private static final Duration DEFAULT_RENEWAL = Duration.ofMinutes(2);
+  private static final int PARALLEL_PACKS = 4;
+  private static final Duration DEFAULT_RENEWAL = Duration.ofMinutes(2);
 
   /** Registers the save whose packs are in the bucket. */
   interface Registration {
@@ -120,26 +117,43 @@ final class BucketUpload implements AutoCloseable {
   /** Signatures and reservations last minutes, so a long upload renews them. */
   private void putMissing(SignSnapshotRequest renewal) throws IOException {
     CompletionService<Integer> puts = new ExecutorCompletionService<>(threads);
-int left = 0;
-for (int i = 0; i < names.size(); i++) {
- int index = i;
- if (!signed.getPresentList().contains(index)) {
-  var unused = puts.submit(transfers.wrap(() -> { bucket.put(() -> signed.getPuts(index), files.path(names.get(index), Form.PACK)); return index; }));
-  left++;
- }
-}
-try {
- Deadline renew = nextRenewal();
- while (left > 0) {
-  Future<Integer> done = puts.poll(Deadlines.left(renew).toNanos(), TimeUnit.NANOSECONDS);
-  if (done == null) { sign(renewal); renew = nextRenewal(); }
-  else { var unused = Await.result(done, Await.FOREVER, Await::asIoOrThrow); left--; }
- }
-} catch (InterruptedException e) { throw Await.interrupted("for the bucket", e); }
-}
+    int left = 0;
+    for (int i = 0; i < names.size(); i++) {
+      int index = i;
+      if (!signed.getPresentList().contains(index)) {
+        var unused =
+            puts.submit(
+                transfers.wrap(
+                    () -> {
+                      bucket.put(
+                          () -> signed.getPuts(index), files.path(names.get(index), Form.PACK));
+                      return index;
+                    }));
+        left++;
+      }
+    }
+    try {
+      Deadline renew = nextRenewal();
+      while (left > 0) {
+        Future<Integer> done = puts.poll(Deadlines.left(renew).toNanos(), TimeUnit.NANOSECONDS);
+        if (done == null) {
+          sign(renewal);
+          renew = nextRenewal();
+        } else {
+          var unused = Await.result(done, Await.FOREVER, Await::asIoOrThrow);
+          left--;
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Await.interrupted("for the bucket", e);
+    }
+  }
 
-/** An older node names no interval. */
-private Deadline nextRenewal() { return Deadlines.after(signed.getRenewMillis() > 0 ? Duration.ofMillis(signed.getRenewMillis()) : DEFAULT_RENEWAL); }
+  /** An older node names no interval. */
+  private Deadline nextRenewal() {
+    return Deadlines.after(
+        signed.getRenewMillis() > 0 ? Duration.ofMillis(signed.getRenewMillis()) : DEFAULT_RENEWAL);
+  }
 
   /**
    * The store checks the bytes against this, so they only have to be right while they are hashed.

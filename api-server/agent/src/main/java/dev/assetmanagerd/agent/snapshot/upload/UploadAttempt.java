@@ -151,6 +151,9 @@ public final class UploadAttempt {
                       new Metadata()));
       node = reply.node();
       assets.cluster().nodes().setAcceptsLayers(reply.message().getAcceptsLayers());
+      if (reply.message().hasSignsRequests()) {
+        assets.cluster().bucket().setOffered(reply.message().getSignsRequests());
+      }
       reply
           .message()
           .getAssetsList()
