@@ -143,8 +143,11 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
     }
   }
 
-  private void recover() {
+  private void recover() throws IOException {
     site.commands.recover(RecoverVmsRequest.newBuilder().setForce(script.oneIn(2))).ok();
+    for (SiteVm vm : site.vms) {
+      vm.checkSaves(site.node); // now, because later saves would replace one that is missing
+    }
   }
 
   private void move() throws Exception {

@@ -175,6 +175,23 @@ final class SiteVm {
     release = release == Release.NONE ? release : Release.VALID;
   }
 
+  /** Guarantee 1, for the registry. Retries, because a host may be uploading a save. */
+  void checkSaves(SimulatedNode node) throws IOException {
+    oracle.checkStore();
+    Script.awaitAsserted(
+        () -> {
+          List<String> intact = intactSaves(listed(node).getVm());
+          oracle.checkStore();
+          assertThat(intact)
+              .as("guarantee 1: the intact saves of " + calls.name())
+              .containsAll(oracle.retained(calls.name()));
+        });
+  }
+
+  private static List<String> intactSaves(Vm vm) {
+    return vm.getSavesList().stream().filter(save -> !save.getDamaged()).map(Save::getId).toList();
+  }
+
   /** Guarantee 3 for the claim, by the table "After a recovery" in docs/api/vms.md. */
   private void checkOwner(SimulatedNode node) {
     HostState claim = guest.host.link.reportedClaims.get(calls.name());
@@ -224,16 +241,9 @@ final class SiteVm {
       evict(hosts, pending);
     }
 
+    checkSaves(node);
     VmResponse vm = listed(node);
-    List<String> intact =
-        vm.getVm().getSavesList().stream()
-            .filter(save -> !save.getDamaged())
-            .map(Save::getId)
-            .toList();
-    oracle.checkStore();
-    assertThat(intact)
-        .as("guarantee 1: the intact saves of " + calls.name())
-        .containsAll(oracle.retained(calls.name()));
+    List<String> intact = intactSaves(vm.getVm());
     for (String id : intact) {
       calls.verify(hosts.get(0), id, oracle.content(id));
     }
