@@ -28,7 +28,7 @@ class FuzzingTest {
   private static final Path FOUND_BEFORE =
       Path.of("src", "test", "resources", "fuzz").toAbsolutePath();
   private static final String GUIDED_BY =
-      Stream.of("connect", "registry", "pull", "rootfs", "archive", "oci")
+      Stream.of("connect", "registry", "pull", "rootfs", "archive", "oci", "packing")
           .map(name -> "dev.assetmanagerd." + name + ".**")
           .collect(Collectors.joining(":"));
   private static final Pattern UNUSED_JARS =

@@ -32,7 +32,7 @@ public record PageTable(Path path, long sizeBytes, long dataBytes, String digest
   private static final long MAGIC = 0x414d5441424c310aL; // "AMTABL1\n"
   private static final int DIGEST_BYTES = 32;
   private static final int TRAILER_BYTES = 2 * Long.BYTES + DIGEST_BYTES + Integer.BYTES;
-  private static final int BUFFER_BYTES = 128 << 10;
+  private static final int BUFFER_BYTES = 32 << 10;
 
   public static PageTable open(Path path) throws IOException {
     ByteBuffer trailer = ByteBuffer.allocate(TRAILER_BYTES);

@@ -19,7 +19,7 @@ final class SummedFile implements Closeable {
   private final FileChannel out;
   private final EarlyFlush flush;
   private final SparseCrc crc = new SparseCrc();
-  private final ByteBuffer gathered = ByteBuffer.allocate(128 << 10);
+  private final ByteBuffer gathered = ByteBuffer.allocate(32 << 10);
   private long position;
 
   SummedFile(Path path) throws IOException {

@@ -19,7 +19,7 @@ public final class TrustedFiles {
     versions.put(file, versionOf(file));
   }
 
-  boolean contains(Path file) throws IOException {
+  public boolean contains(Path file) throws IOException {
     Object version = versions.get(file);
     return version != null && PendingFiles.holds(() -> version.equals(versionOf(file)));
   }

@@ -216,15 +216,16 @@ public final class UploadAttempt {
   private Pack pack(String name, long sizeBytes) throws IOException {
     // Callers of PublishSnapshot may read the members themselves, and expect one pack on one base.
     boolean layered = entry.hasSave() && acceptsLayers() && PackSizes.deservesLayers(sizeBytes);
+    if (!file(name).isDiff() && !file(name).isInherited()) {
+      checked.add(name);
+    }
     EarlyPack early = files.earlyPacks.remove(name);
     Optional<Pack> ready = early == null ? Optional.empty() : early.take(layered);
     if (ready.isPresent()) {
 
       return ready.get();
     }
-    if (!file(name).isDiff() && !file(name).isInherited()) {
-      checked.add(name);
-    }
+
     if (layered) {
       return new PendingLayers(file(name))
           .write(
@@ -364,7 +365,8 @@ public final class UploadAttempt {
       new PendingPack(file(name)).keepShortcuts(file);
     }
     // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
-    if (checked.contains(name) || file(name).hasPlain()) {
+    if ((checked.contains(name) && files.trusted.contains(files.path(name, Form.PLAIN)))
+        || file(name).hasPlain()) {
       adopt(
           name,
           Form.PLAIN,
