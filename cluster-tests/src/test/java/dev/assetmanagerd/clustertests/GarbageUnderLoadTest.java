@@ -66,6 +66,14 @@ final class GarbageUnderLoadTest {
       blobs.start();
       registry.start();
       collectFor(Duration.ofSeconds(STORM_SECONDS), client);
+      await("a slow machine has done enough, too")
+          .pollInterval(GC_PAUSE)
+          .atMost(Duration.ofMinutes(2))
+          .untilAsserted(
+              () -> {
+                collect(client);
+                assertSomethingHappened(storm, blobs.findings(), registry.findings());
+              });
       broken.addAll(storm.stop());
       Findings onBlobs = blobs.stop();
       Findings onRegistry = registry.stop();
@@ -76,7 +84,6 @@ final class GarbageUnderLoadTest {
       System.out.println(onRegistry);
       System.out.println(collections + " collections took " + collected + " assets");
       assertThat(broken).as("broken promises, seed %s", seed).isEmpty();
-      assertSomethingHappened(storm, onBlobs, onRegistry);
     }
     assertThat(book.held()).as("leases that could not be given back").isEmpty();
     assertNothingIsLeft(cluster, client);
