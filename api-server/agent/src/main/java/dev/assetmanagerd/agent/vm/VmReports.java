@@ -153,7 +153,14 @@ final class VmReports {
     }
   }
 
-  /** Blocks until the cluster knows the VM's state on this host. */
+  /** Like {@link #send}, but waits for other calls that work on the VM. */
+  void sendWhenIdle(String name) throws IOException {
+    while (send(name) == Result.BUSY) {
+      ownership.with(name, found -> found);
+    }
+  }
+
+  /** Blocks until the cluster knows the VM's state on this host, unless the VM is busy. */
   @CanIgnoreReturnValue
   Result send(String name) throws IOException {
     Lock lock = locks.get(name);

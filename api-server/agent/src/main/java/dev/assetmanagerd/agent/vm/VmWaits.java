@@ -40,7 +40,7 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
     }
     if (claim(name).filter(one -> !Ownership.isHeld(one)).isPresent()) {
       var unused = get(name); // fails in an outage, before the release counts as sent
-      reports.send(name);
+      reports.sendWhenIdle(name);
     }
     return confirmed(get(name)).toBuilder()
         .addAllWarnings(leftover.map(VmWaits::leftBehind).stream().toList())

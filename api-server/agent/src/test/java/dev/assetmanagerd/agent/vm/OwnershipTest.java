@@ -1,5 +1,8 @@
 package dev.assetmanagerd.agent.vm;
 
+import static org.awaitility.Awaitility.await;
+import java.util.concurrent.FutureTask;
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -195,6 +198,20 @@ class OwnershipTest extends OwnershipFixture {
     assertThat(cluster.steps()).containsExactly(Step.STEP_CLAIM);
     assertThat(reports.due()).containsExactly("vm");
   }
+
+@Test void awaitedReleaseIsSentAfterTheCallThatWorksOnTheVm() throws Exception {
+ prepare("/a");
+ upload(save("s1", true));
+ FutureTask<List<Step>> awaited = new FutureTask<>(() -> { reports.sendWhenIdle("vm"); return cluster.steps(); });
+
+ ownership.with("vm", claim -> {
+   new Thread(awaited).start();
+   await("the first attempt").until(() -> reports.due().contains("vm"));
+   return claim;
+ });
+
+ assertThat(awaited.get()).contains(Step.STEP_RELEASE);
+}
 
   @Test
   void releaseIsAnnouncedWhileTheBackgroundThreadsAndTheNodeAreBusy() throws Exception {
