@@ -1,5 +1,6 @@
 package dev.assetmanagerd.packing;
 
+import com.google.common.primitives.UnsignedBytes;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.util.ArrayList;
@@ -45,6 +46,9 @@ public record LayerStack(boolean plainBase, List<Generation> generations) {
   public long pageBytes() {
     return generations.stream().mapToLong(Generation::pageBytes).sum();
   }
+
+/** Whether a trailer could not list another generation, so a merge cannot be put off. */
+public boolean isFull() { return generations.size() >= UnsignedBytes.toInt(UnsignedBytes.MAX_VALUE); }
 
   LayerStack with(Generation top) {
     return new LayerStack(plainBase, Stream.concat(generations.stream(), Stream.of(top)).toList());

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.packing;
 
+import com.google.common.primitives.UnsignedBytes;
 import dev.assetmanagerd.manifest.Manifests;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -92,6 +93,6 @@ public record LayeredPack(
     for (LayerStack.Generation one : stack.generations()) {
       bytes.putInt(one.members()).putLong(one.pageBytes()).put((byte) (one.shared() ? 1 : 0));
     }
-    return bytes.put((byte) count).putLong(dataBytes).put(HexFormat.of().parseHex(digest)).clear();
+    return bytes.put(UnsignedBytes.checkedCast(count)).putLong(dataBytes).put(HexFormat.of().parseHex(digest)).clear();
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.packing;
 
+import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -143,4 +144,17 @@ class LayeredPacksTest {
     assertThat(uploaded).isLessThan(4 * 500);
     assertThat(stack.foundation()).isEqualTo(template);
   }
+
+@Test void stackIsFullBeforeItsTrailerOverflows() throws IOException {
+ byte[] bytes = {1};
+ LayerWriter.Written first = write(bytes, LayerStack.EMPTY, Optional.empty());
+ Optional<PageTable> known = Optional.of(table(first.file()));
+ LayerStack tall = new LayerStack(false, Collections.nCopies(254, first.stack().generations().get(0)));
+
+ LayerWriter.Written last = write(bytes, tall, known);
+
+ assertThat(tall.isFull()).isFalse();
+ assertThat(LayeredPack.read(last.pieces().get(0).path()).orElseThrow().stack().isFull()).isTrue();
+ assertThatThrownBy(() -> write(bytes, last.stack(), known)).isInstanceOf(IllegalArgumentException.class);
+}
 }

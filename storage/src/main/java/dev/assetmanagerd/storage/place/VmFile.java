@@ -141,14 +141,16 @@ public final class VmFile {
           "is on %s with blocks of %d bytes; a diff needs ext4, XFS or Btrfs with at most 4096"
               .formatted(disk.type(), disk.getBlockSize()));
     }
-    // Preallocated pages count as data once somebody has read them.
     try (FileChannel file = FileChannel.open(held.path())) {
       file.force(false);
     }
-    if (!Extents.areAllWritten(held.path())) {
-      PageCache.drop(held.path());
-    }
     data = SparseFiles.findExactData(held.path());
+    // Preallocated pages count as data once somebody has read them. XFS also preallocates around
+    // a write to a cloned block, and lists no extent for that.
+    if (!Extents.areWritten(held.path(), data)) {
+      PageCache.drop(held.path());
+      data = SparseFiles.findExactData(held.path());
+    }
     exactHoles = true;
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
+import java.nio.file.Files;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
@@ -150,6 +151,7 @@ public final class PendingLayers {
   }
 
   private Optional<PageTables.Held> parentTable(SetFile parent) throws IOException {
+    Files.deleteIfExists(files.path(tableOf(file.name()), Form.RESERVE));
     Optional<PageTables.Held> cached = tables.find(parent);
     return cached.isPresent()
         ? cached
@@ -297,7 +299,7 @@ public final class PendingLayers {
   }
 
   private boolean hasTooManyMembers(LayerStack stack) {
-    return stack.members() > PackSizes.maxLayers(sizeBytes, set);
+    return stack.isFull() || stack.members() > PackSizes.maxLayers(sizeBytes, set);
   }
 
   static PackDraft draft(LayerWriter.Written written, SetFile parent) {
