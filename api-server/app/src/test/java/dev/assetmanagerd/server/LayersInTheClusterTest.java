@@ -233,7 +233,7 @@ class LayersInTheClusterTest extends VmFixture {
   void saveDoesNotBuildOnALostLayer() throws Exception {
     TestAgent host = paused("lost", "");
     save(host, "lost", PAUSED);
-    lose(layers("lost").get(0));
+    lose(layers("lost").get(2));
 
     run(host, 1);
     save(host, "lost", PAUSED + RELEASE);
@@ -253,7 +253,7 @@ class LayersInTheClusterTest extends VmFixture {
 
     assertThat(get(host, "sized").get("storedBytes").getAsInt())
         .isBetween(memory.length, memory.length + MIB);
-    assertThat(count("HEAD", layers("sized"))).as("requests for old layers").isOne();
+    assertThat(count("HEAD", layers("sized"))).as("requests for old layers").isEqualTo(PIECES);
   }
 
   @Test

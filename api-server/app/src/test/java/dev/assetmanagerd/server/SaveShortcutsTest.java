@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.storage.file.Reflink;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,6 +18,7 @@ import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.Extents;
+import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -285,42 +285,51 @@ class SaveShortcutsTest extends VmFixture {
         .isLessThan(RandomGuest.BYTES / 2);
   }
 
-@Test void diffThatWasClonedAndWrittenAgainKeepsItsHoles() throws Exception {
- boot("xfs", "rewritten");
- Path diff = home.resolve("saved");
- Files.delete(diff);
- resize(diff, RandomGuest.BYTES);
- write(diff, 0, bytes(1, 70 * PAGE));
- // A save that fails late has cloned and read the diff. The VMM then adds the next one to it.
- assertThat(Reflink.ofPlatform().tryClone(diff, xfs.directory().resolve("clone"))).isTrue();
- assertThat(Files.readAllBytes(diff)).hasSize(RandomGuest.BYTES);
- byte[] pages = bytes(2, 70 * PAGE);
- write(diff, 0, pages);
- System.arraycopy(pages, 0, guest.memory, 0, pages.length);
- Files.writeString(home.resolve("state"), "later");
+  @Test
+  void diffThatWasClonedAndWrittenAgainKeepsItsHoles() throws Exception {
+    boot("xfs", "rewritten");
+    Path diff = home.resolve("saved");
+    Files.delete(diff);
+    resize(diff, RandomGuest.BYTES);
+    write(diff, 0, bytes(1, 70 * PAGE));
+    // A save that fails late has cloned and read the diff. The VMM then adds the next one to it.
+    assertThat(Reflink.ofPlatform().tryClone(diff, xfs.directory().resolve("clone"))).isTrue();
+    assertThat(Files.readAllBytes(diff)).hasSize(RandomGuest.BYTES);
+    byte[] pages = bytes(2, 70 * PAGE);
+    write(diff, 0, pages);
+    System.arraycopy(pages, 0, guest.memory, 0, pages.length);
+    Files.writeString(home.resolve("state"), "later");
 
- save(host, name, ", 'files': [{'name': 'memory', 'source': 'saved', 'diff': true}, {'name': 'state'}]");
+    save(
+        host,
+        name,
+        ", 'files': [{'name': 'memory', 'source': 'saved', 'diff': true}, {'name': 'state'}]");
 
- assertStored();
-}
+    assertStored();
+  }
 
-@Test void firstLayerOnAnImageLeavesAFullDisk() throws Exception {
- TestAgent agent = agent("tight", "MAX_CACHE_SIZE=60MiB");
- agent.close();
- try (ScratchFileSystem disk = ScratchFileSystem.tmpfsAt(agent.directory.resolve("cache"), "size=24m"); agent) {
-  agent.start();
-  upload("tight.disk", bytes(3, 6 * MIB));
-  ok(create("tight.set", "{'name': 'disk', 'assetId': 'tight.disk'}"));
-  ok(call(agent, "Create", "tight", ", 'from': 'tight.set'"));
-  ok(prepareVm(agent, "tight", "vm", ""));
-  write(vm(agent, "vm/disk"), 0, bytes(4, PAGE));
-  cutOff(agent);
-  ok(call(agent, "Save", "tight", ""));
-  agent.close();
-  Files.write(disk.directory().resolve("filler"), new byte[(int) disk.directory().toFile().getUsableSpace()]);
-  network.heal();
+  @Test
+  void firstLayerOnAnImageLeavesAFullDisk() throws Exception {
+    TestAgent agent = agent("tight", "MAX_CACHE_SIZE=60MiB");
+    agent.close();
+    try (ScratchFileSystem disk =
+            ScratchFileSystem.tmpfsAt(agent.directory.resolve("cache"), "size=24m");
+        agent) {
+      agent.start();
+      upload("tight.disk", bytes(3, 6 * MIB));
+      ok(create("tight.set", "{'name': 'disk', 'assetId': 'tight.disk'}"));
+      ok(call(agent, "Create", "tight", ", 'from': 'tight.set'"));
+      ok(prepareVm(agent, "tight", "vm", ""));
+      write(vm(agent, "vm/disk"), 0, bytes(4, PAGE));
+      cutOff(agent);
+      ok(call(agent, "Save", "tight", ""));
+      agent.close();
+      Files.write(
+          disk.directory().resolve("filler"),
+          new byte[(int) disk.directory().toFile().getUsableSpace()]);
+      network.heal();
 
-  ok(call(agent.start(), "Await", "tight", "", Map.of("Connect-Timeout-Ms", "8000")));
- }
-}
+      ok(call(agent.start(), "Await", "tight", "", Map.of("Connect-Timeout-Ms", "8000")));
+    }
+  }
 }

@@ -47,8 +47,10 @@ public record LayerStack(boolean plainBase, List<Generation> generations) {
     return generations.stream().mapToLong(Generation::pageBytes).sum();
   }
 
-/** Whether a trailer could not list another generation, so a merge cannot be put off. */
-public boolean isFull() { return generations.size() >= UnsignedBytes.toInt(UnsignedBytes.MAX_VALUE); }
+  /** Whether a trailer could not list another generation, so a merge cannot be put off. */
+  public boolean isFull() {
+    return generations.size() >= Byte.toUnsignedInt(UnsignedBytes.MAX_VALUE);
+  }
 
   LayerStack with(Generation top) {
     return new LayerStack(plainBase, Stream.concat(generations.stream(), Stream.of(top)).toList());

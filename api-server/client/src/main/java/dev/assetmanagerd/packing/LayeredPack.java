@@ -93,6 +93,10 @@ public record LayeredPack(
     for (LayerStack.Generation one : stack.generations()) {
       bytes.putInt(one.members()).putLong(one.pageBytes()).put((byte) (one.shared() ? 1 : 0));
     }
-    return bytes.put(UnsignedBytes.checkedCast(count)).putLong(dataBytes).put(HexFormat.of().parseHex(digest)).clear();
+    return bytes
+        .put(UnsignedBytes.checkedCast(count))
+        .putLong(dataBytes)
+        .put(HexFormat.of().parseHex(digest))
+        .clear();
   }
 }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.packing;
 
-import java.util.Collections;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -12,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -145,16 +145,20 @@ class LayeredPacksTest {
     assertThat(stack.foundation()).isEqualTo(template);
   }
 
-@Test void stackIsFullBeforeItsTrailerOverflows() throws IOException {
- byte[] bytes = {1};
- LayerWriter.Written first = write(bytes, LayerStack.EMPTY, Optional.empty());
- Optional<PageTable> known = Optional.of(table(first.file()));
- LayerStack tall = new LayerStack(false, Collections.nCopies(254, first.stack().generations().get(0)));
+  @Test
+  void stackIsFullBeforeItsTrailerOverflows() throws IOException {
+    byte[] bytes = {1};
+    LayerWriter.Written first = write(bytes, LayerStack.EMPTY, Optional.empty());
+    Optional<PageTable> known = Optional.of(table(first.file()));
+    LayerStack tall =
+        new LayerStack(false, Collections.nCopies(254, first.stack().generations().get(0)));
 
- LayerWriter.Written last = write(bytes, tall, known);
+    LayerWriter.Written last = write(bytes, tall, known);
 
- assertThat(tall.isFull()).isFalse();
- assertThat(LayeredPack.read(last.pieces().get(0).path()).orElseThrow().stack().isFull()).isTrue();
- assertThatThrownBy(() -> write(bytes, last.stack(), known)).isInstanceOf(IllegalArgumentException.class);
-}
+    assertThat(tall.isFull()).isFalse();
+    assertThat(LayeredPack.read(last.pieces().get(0).path()).orElseThrow().stack().isFull())
+        .isTrue();
+    assertThatThrownBy(() -> write(bytes, last.stack(), known))
+        .isInstanceOf(IllegalArgumentException.class);
+  }
 }

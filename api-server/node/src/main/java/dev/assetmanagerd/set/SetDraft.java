@@ -123,7 +123,7 @@ final class SetDraft implements AutoCloseable {
     if (plan.snapshot()
         && node.registry()
             .<Boolean>readLocal(view -> view.asset(plan.wanted().getId()).isEmpty())) {
-      Asset member = node.blobs().findLost(plan.membersToCheck()).orElse(null);
+      Asset member = node.blobs().findLost(plan.members().keySet()).orElse(null);
       if (member != null) {
         node.files().suspect(member);
         throw ErrorReason.BASE_UNREADABLE.addTo(

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.set;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import com.google.common.math.LongMath;
@@ -10,7 +9,6 @@ import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -28,7 +26,6 @@ import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotLease;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -166,22 +163,6 @@ record SetPlan(
         "size_bytes of all new files",
         newBytes(),
         LongMath.saturatedMultiply(node.settings().maxBytes(), 4));
-  }
-
-  /**
-   * The members to look for in the store. A bucket charges for each request, so only the top and
-   * the bottom of each file are checked there. The sweep checks the layers in between.
-   */
-  Set<Asset> membersToCheck() {
-    if (node.settings().backend() != StorageBackend.STORAGE_BACKEND_S3) {
-      return members.keySet();
-    }
-    Set<String> checksums = new HashSet<>();
-    for (SetFile file : Manifests.files(resolved)) {
-      checksums.add(file.getChecksum());
-      checksums.add(Iterables.getLast(Manifests.checksums(file), ""));
-    }
-    return Sets.filter(members.keySet(), member -> checksums.contains(member.getChecksum()));
   }
 
   List<SetFile> newFiles() {

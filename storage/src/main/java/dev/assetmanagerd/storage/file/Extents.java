@@ -53,19 +53,23 @@ public final class Extents {
     }
   }
 
-/** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
-public static boolean areWritten(Path file, List<Data> ranges) {
- try (Cursor extents = new Cursor(file)) {
-  for (Data range : ranges) {
-   for (long at = range.start(); at < range.end(); ) {
-    Extent one = extents.from(at);
-    if (one.start() > at || (one.flags() & ~SHARED) != 0) { return false; }
-    at = one.end();
-   }
+  /** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
+  public static boolean areWritten(Path file, List<Data> ranges) {
+    try (Cursor extents = new Cursor(file)) {
+      for (Data range : ranges) {
+        for (long at = range.start(); at < range.end(); ) {
+          Extent one = extents.from(at);
+          if (one.start() > at || (one.flags() & ~SHARED) != 0) {
+            return false;
+          }
+          at = one.end();
+        }
+      }
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
   }
-  return true;
- } catch (IOException e) { return false; }
-}
 
   /**
    * Returns the pages in which two files of one size may differ: all but their common holes and the

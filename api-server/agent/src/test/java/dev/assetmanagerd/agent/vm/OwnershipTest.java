@@ -1,10 +1,8 @@
 package dev.assetmanagerd.agent.vm;
 
-import static org.awaitility.Awaitility.await;
-import java.util.concurrent.FutureTask;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Claim.State;
@@ -20,8 +18,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.ScheduledExecutorService;
 import org.junit.jupiter.api.Test;
 
@@ -199,19 +199,27 @@ class OwnershipTest extends OwnershipFixture {
     assertThat(reports.due()).containsExactly("vm");
   }
 
-@Test void awaitedReleaseIsSentAfterTheCallThatWorksOnTheVm() throws Exception {
- prepare("/a");
- upload(save("s1", true));
- FutureTask<List<Step>> awaited = new FutureTask<>(() -> { reports.sendWhenIdle("vm"); return cluster.steps(); });
+  @Test
+  void awaitedReleaseIsSentAfterTheCallThatWorksOnTheVm() throws Exception {
+    prepare("/a");
+    upload(save("s1", true));
+    FutureTask<List<Step>> awaited =
+        new FutureTask<>(
+            () -> {
+              reports.sendWhenIdle("vm");
+              return cluster.steps();
+            });
 
- ownership.with("vm", claim -> {
-   new Thread(awaited).start();
-   await("the first attempt").until(() -> reports.due().contains("vm"));
-   return claim;
- });
+    ownership.with(
+        "vm",
+        claim -> {
+          new Thread(awaited).start();
+          await("the first attempt").until(() -> reports.due().contains("vm"));
+          return claim;
+        });
 
- assertThat(awaited.get()).contains(Step.STEP_RELEASE);
-}
+    assertThat(awaited.get()).contains(Step.STEP_RELEASE);
+  }
 
   @Test
   void releaseIsAnnouncedWhileTheBackgroundThreadsAndTheNodeAreBusy() throws Exception {

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.capture;
 
-import dev.assetmanagerd.host.files.PageTables;
-import dev.assetmanagerd.manifest.Manifests;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
@@ -17,7 +15,9 @@ import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
 import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.PackSizes;
@@ -346,7 +346,8 @@ public final class Capture implements AutoCloseable {
     if (packed) {
       VmFile source = Objects.requireNonNull(sources.get(name));
       return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name, copy)))
-&& (!isLayered(source) || tryReserveTables(name, PageTable.maxBytes(source.sizeBytes(), copy.dataBytes())));
+          && (!isLayered(source)
+              || tryReserveTables(name, PageTable.maxBytes(source.sizeBytes(), copy.dataBytes())));
     }
     if (copy.diff().isEmpty()) {
       return true;
@@ -355,13 +356,18 @@ public final class Capture implements AutoCloseable {
     return files.tryReserve(name, Form.RESERVE, copy.dataBytes());
   }
 
-/** The first layer on an image or an ordinary pack also needs a table for that parent. */
-private boolean tryReserveTables(String name, long bytes) throws IOException {
- boolean parentNeedsOne = KnownSets.file(journal.current(plan.parent()), name)
-   .filter(old -> !Manifests.isNew(old) && !journal.tables().cache().has(PageTables.nameOf(old))).isPresent();
- String table = PendingLayers.tableOf(name);
- return files.tryReserve(table, Form.PACKING, bytes) && (!parentNeedsOne || files.tryReserve(table, Form.RESERVE, bytes));
-}
+  /** The first layer on an image or an ordinary pack also needs a table for that parent. */
+  private boolean tryReserveTables(String name, long bytes) throws IOException {
+    boolean parentNeedsOne =
+        KnownSets.file(journal.current(plan.parent()), name)
+            .filter(
+                old ->
+                    !Manifests.isNew(old) && !journal.tables().cache().has(PageTables.nameOf(old)))
+            .isPresent();
+    String table = PendingLayers.tableOf(name);
+    return files.tryReserve(table, Form.PACKING, bytes)
+        && (!parentNeedsOne || files.tryReserve(table, Form.RESERVE, bytes));
+  }
 
   private long bytesToPack(String name, Copied copy) throws IOException {
     if (copy.diff().isEmpty()) {

@@ -50,7 +50,10 @@ public final class PendingFiles {
     /** Instead of that link: the parent's pack, and the members below it. */
     LINK_PACK,
     LINK_BASE,
-    /** Keeps space on the disk for a merge or for the parent's table, and is deleted just before that is written. */
+    /**
+     * Keeps space on the disk for a merge or for the parent's table, and is deleted just before
+     * that is written.
+     */
     RESERVE,
     /** Keeps the space that the pack is written into. */
     PACKING,

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
-import java.nio.file.Files;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
@@ -30,6 +29,7 @@ import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.place.Diffs;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
