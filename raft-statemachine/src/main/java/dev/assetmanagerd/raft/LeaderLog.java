@@ -88,7 +88,8 @@ final class LeaderLog {
     if (proposal.size() > RatisConfig.ENTRY_BYTES_MAX / 2) {
       // Ratis would refuse it too, but never release the permit: after 4,096 such entries it
       // refuses all writes.
-      throw new IllegalArgumentException("entry of " + proposal.size() + " bytes");
+      throw new IllegalArgumentException(
+          "the Raft log entry is too large: " + proposal.size() + " bytes");
     }
     CompletableFuture<RaftClientReply> reply;
     inFlight.incrementAndGet();

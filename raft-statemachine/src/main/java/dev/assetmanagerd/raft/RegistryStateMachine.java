@@ -172,7 +172,8 @@ final class RegistryStateMachine extends BaseStateMachine {
     if (term != proposal.term()) {
       throw new StateMachineException(
           division.getMemberId(),
-          new IOException("stamped in term " + proposal.term() + ", appended in " + term),
+          new IOException(
+              "the entry was proposed in term " + proposal.term() + ", but appended in " + term),
           true);
     }
   }

@@ -169,7 +169,7 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
     public void run() {
       if (check.cancelled) {
         throw new CancellationException(
-            "another check has started, or the registry is being closed");
+            "the hash check was cancelled by a newer check, or because the registry is closing");
       }
       Await.pause(Duration.ofNanos(System.nanoTime() - resumedNanos));
       resumedNanos = System.nanoTime();

@@ -69,7 +69,8 @@ record HostErasure(
                     && (Sha256.isMadeUp(file.hex()) || cache.isSecret(file)))
         .forEach(cache::evict);
     if (!cache.erase(blobs)) {
-      throw new IOException("a call still uses a file of an erased VM");
+      throw new IOException(
+          "a file of an erased VM cannot be deleted yet, because a call still uses it");
     }
     for (Erasure erasure : erasures) {
       // Its upload will show whether such a save is lost, or belongs to a later VM.

@@ -99,7 +99,7 @@ final class InheritedSocket {
     for (String line : Files.readAllLines(Path.of("/proc/self/fdinfo/" + descriptor))) {
       if (line.startsWith("flags:")
           && (Integer.parseInt(line.substring("flags:".length()).strip(), 8) & O_NONBLOCK) == 0) {
-        throw new IOException("it blocks; set NonBlocking=yes in the service");
+        throw new IOException("the socket is in blocking mode; set NonBlocking=yes in the service");
       }
     }
   }

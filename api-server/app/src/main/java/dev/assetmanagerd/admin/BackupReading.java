@@ -98,7 +98,7 @@ final class BackupReading {
       return NodeConfig.read(ProcessEnvironment.variables());
     } catch (ConfigurationException e) {
       throw new IOException(
-          "the node's environment variables are needed for this: "
+          "the node's environment variables are needed to access the store: "
               + String.join("; ", e.problems()),
           e);
     }

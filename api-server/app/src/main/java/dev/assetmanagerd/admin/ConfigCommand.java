@@ -84,7 +84,7 @@ final class ConfigCommand implements Runnable {
   @Command(
       name = "reference",
       mixinStandardHelpOptions = true,
-      description = "Prints the reference page of all options, Markdown.")
+      description = "Prints the reference page of all options as Markdown.")
   int reference() {
     out().print(ConfigText.reference());
     out().flush();

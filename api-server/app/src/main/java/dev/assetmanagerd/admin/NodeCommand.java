@@ -31,7 +31,8 @@ import picocli.CommandLine.TypeConversionException;
 @Command(
     name = "node",
     mixinStandardHelpOptions = true,
-    description = "Repairs the node of this host, configured like \"serve\".",
+    description =
+        "Repairs the node on this host. Needs the same environment variables as \"serve\".",
     synopsisSubcommandLabel = "COMMAND")
 final class NodeCommand implements Runnable {
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -80,7 +81,8 @@ final class NodeCommand implements Runnable {
               paramLabel = "HOST:PORT",
               converter = Address.class,
               description =
-                  "API of a member to ask, besides those in CLUSTER_JOIN and CLUSTER_PEERS; may be"
+                  "API address of a cluster member to contact, in addition to the addresses in "
+                      + "CLUSTER_JOIN and CLUSTER_PEERS; may be"
                       + " repeated.")
           @Nullable List<HostPort> members,
       @Option(

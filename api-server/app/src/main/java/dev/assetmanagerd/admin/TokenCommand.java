@@ -54,7 +54,9 @@ final class TokenCommand implements Runnable {
       @Option(
               names = "--days",
               paramLabel = "DAYS",
-              description = "How long it is valid. Default: until its entry is removed.")
+              description =
+                  "How many days the token is valid. Default: until you remove it from the "
+                      + "token file.")
           @Nullable Integer days) {
     if (days != null && days < 1) {
       throw new ParameterException(spec.commandLine(), "--days: at least 1");

@@ -70,7 +70,9 @@ public final class DoctorCommand implements Callable<Integer> {
       names = {"-o", "--output"},
       paramLabel = "table|json",
       defaultValue = "table",
-      description = "How to print the result. Default: ${DEFAULT-VALUE}. Only json is stable.")
+      description =
+          "How to print the result. Default: ${DEFAULT-VALUE}. Only the json format "
+              + "stays the same between releases.")
   private Output output = Output.table;
 
   @Override

@@ -97,13 +97,14 @@ public record AgentRehearsal(Path directory) {
                       warm.complete(true);
                     }
                   });
-          warm.completeExceptionally(new IOException("the agent has ended"));
+          warm.completeExceptionally(
+              new IOException("the warm-up agent exited before it was ready"));
         });
     warm.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     call(AgentConfig.read(agent).common());
     process.toHandle().destroy();
     if (process.waitFor() != 0) {
-      throw new IOException("the agent has ended with " + process.exitValue());
+      throw new IOException("the warm-up agent exited with code " + process.exitValue());
     }
   }
 

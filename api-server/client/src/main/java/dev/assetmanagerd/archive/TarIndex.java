@@ -40,7 +40,7 @@ public final class TarIndex {
                   || holes[0] > limits.extents()
                   || entry.path().length() + entry.link().length() > limits.pathBytes()) {
                 throw new BadImageException(
-                    "it has over %d entries, over %d holes, or a path of over %d bytes"
+                    "the archive has over %d entries, over %d holes, or a path of over %d bytes"
                         .formatted(limits.indexEntries(), limits.extents(), limits.pathBytes()));
               }
               if (entry.type() == '1' || entry.type() == '2') {

@@ -113,7 +113,7 @@ public final class TarReader {
           return null;
         }
         if (block.length < BLOCK_BYTES || !TarUtils.verifyCheckSum(block)) {
-          throw new BadImageException("it is not a tar archive, or a header is damaged");
+          throw new BadImageException("the file is not a tar archive, or a header is damaged");
         }
         char type = block[156] == 0 || block[156] == '7' ? '0' : (char) block[156];
         if ("xXgLK".indexOf(type) < 0) {
@@ -121,9 +121,9 @@ public final class TarReader {
         }
         extend(type, number(block, 124, 12), extended);
       }
-      throw new BadImageException("an entry has more than 8 headers");
+      throw new BadImageException("a tar entry has more than 8 headers");
     } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-      throw new BadImageException("it is not a tar archive, or a header is damaged");
+      throw new BadImageException("the file is not a tar archive, or a header is damaged");
     }
   }
 

@@ -58,7 +58,7 @@ final class PaddedGzip extends InputStream {
         return next > 0;
       }
     }
-    throw new IOException("more than 64 MiB of zeros follow its end");
+    throw new IOException("more than 64 MiB of zeros follow the end of the gzip data");
   }
 
   @Override

@@ -34,7 +34,8 @@ public final class PeerNames {
    */
   public PeerNames(List<String> names) {
     if (!names.stream().allMatch(PeerNames::isName)) {
-      throw new IllegalArgumentException("not names of nodes: " + names);
+      throw new IllegalArgumentException(
+          "the list of node certificate names has an invalid entry: " + names);
     }
     this.names = List.copyOf(names);
   }

@@ -103,7 +103,7 @@ public final class PeerRules {
     if (certificate.getBasicConstraints() >= 0
         || (usage != null && (usage[SIGNS_CERTIFICATES] || usage[SIGNS_REVOCATIONS]))) {
       throw new CertificateException(
-          "the certificate of %s is an authority's, which identifies no program"
+          "the certificate of %s is a CA certificate, which cannot identify a client or node"
               .formatted(PeerNames.holder(certificate)));
     }
     if (PeerNames.uris(certificate).size() != 1) {

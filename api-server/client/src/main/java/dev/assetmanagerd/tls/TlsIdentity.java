@@ -22,7 +22,7 @@ public record TlsIdentity(
     chain = List.copyOf(chain);
     authorities = List.copyOf(authorities);
     if (chain.isEmpty() || authorities.isEmpty()) {
-      throw new IllegalArgumentException("a certificate and an authority are needed");
+      throw new IllegalArgumentException("TLS needs both a certificate and a CA certificate");
     }
   }
 

@@ -134,7 +134,8 @@ class SpiffeIdentityTest {
                         .setIsCertificateAuthority(true))
             .getCertificate();
 
-    assertThatThrownBy(() -> rules.requireKnown(signing)).hasMessageContaining("is an authority's");
+    assertThatThrownBy(() -> rules.requireKnown(signing))
+        .hasMessageContaining("is a CA certificate");
   }
 
   private SpiffeIdentity open(Duration patience) throws WorkloadApiException {

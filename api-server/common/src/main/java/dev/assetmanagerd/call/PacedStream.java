@@ -67,7 +67,7 @@ public final class PacedStream<S> {
     try {
       while (cancelled || !response.isReady()) {
         if (cancelled) {
-          throw ApiErrors.cancelled("the client gave up");
+          throw ApiErrors.cancelled("the client cancelled the call");
         }
         if (leftNanos <= 0) {
           cancelled = true; // a sender that flushes while it cleans up must not wait again

@@ -156,8 +156,8 @@ public final class ClusterOptions {
         values.get(StorageOptions.STORAGE_BACKEND) != StorageKind.LOCAL || !isAlone(values);
     if (shared && values.isEmpty(CLUSTER_ID)) {
       values.refuse(
-          "%s is empty, but a cluster with a shared store needs a name; if this one has run"
-              + " without, its name is %s",
+          "%s is empty, but a cluster with a shared store needs a name; if this cluster"
+              + " has already run without one, set it to %s",
           CLUSTER_ID, values.get(CLUSTER_ID));
     }
   }
@@ -172,7 +172,7 @@ public final class ClusterOptions {
           NODE_ID, values.get(NODE_ID), CLUSTER_PEERS, String.join(", ", ids));
     } else if (self.api().port() != port) {
       values.refuse(
-          "%s says that the API of %s is at %s, but %s is %d: the others would not reach it",
+          "%s says that the API of %s is at %s, but %s is %d: the other nodes would not reach it",
           CLUSTER_PEERS, self.id(), self.api(), ServerOptions.PORT, port);
     }
   }

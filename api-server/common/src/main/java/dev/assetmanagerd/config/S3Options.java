@@ -214,7 +214,7 @@ public final class S3Options {
     boolean secret = checkKey(values, S3_SECRET_ACCESS_KEY, S3_SECRET_ACCESS_KEY_FILE);
     if (id != secret) {
       values.refuse(
-          "%s, or its file, is set, which needs %s, or its file",
+          "%s is set, so %s must be set too (directly or through its _FILE variable)",
           id ? S3_ACCESS_KEY_ID : S3_SECRET_ACCESS_KEY,
           id ? S3_SECRET_ACCESS_KEY : S3_ACCESS_KEY_ID);
     }

@@ -20,11 +20,11 @@ public final class Secret {
   /** Reads a file, without the line break that editors add. */
   static Secret read(Path path) throws IOException {
     if (Files.size(path) > MAX_FILE_BYTES) {
-      throw new IOException("it has more than " + MAX_FILE_BYTES + " bytes");
+      throw new IOException("the file has more than " + MAX_FILE_BYTES + " bytes");
     }
     String text = FileText.decode(Files.readAllBytes(path)).strip();
     if (text.isEmpty() || text.chars().anyMatch(Character::isISOControl)) {
-      throw new IOException("it does not hold one line of printable text");
+      throw new IOException("the file does not hold one line of printable text");
     }
     return new Secret(text);
   }

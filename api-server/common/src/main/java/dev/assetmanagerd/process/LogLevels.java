@@ -84,7 +84,8 @@ public final class LogLevels implements AutoCloseable {
       log.warn("the log level of {} is the configured one again", name);
     } else {
       if (changes.size() == MAX_CHANGES) {
-        throw new IllegalArgumentException("there are " + MAX_CHANGES + " changes already");
+        throw new IllegalArgumentException(
+            "there are " + MAX_CHANGES + " temporary log levels already");
       }
       changes.put(
           name, new Held(level.toUpperCase(Locale.ROOT), nanoClock.getAsLong() + time.toNanos()));
@@ -108,7 +109,7 @@ public final class LogLevels implements AutoCloseable {
     }
     if (time.isNegative() || time.isZero() || time.compareTo(LONGEST) > 0) {
       throw new IllegalArgumentException(
-          "a change can last from 1 to " + LONGEST.toSeconds() + " seconds");
+          "a temporary log level can last from 1 to " + LONGEST.toSeconds() + " seconds");
     }
   }
 

@@ -59,11 +59,11 @@ final class NativeLibraries {
     try {
       deleteLeftovers(parent, directory);
       if (directory.toFile().getUsableSpace() < MIN_FREE_BYTES) {
-        throw new IOException("it is nearly full");
+        throw new IOException("the directory's file system is nearly full");
       }
       Path probe = Files.write(directory.resolve("probe"), new byte[1]);
       if (!probe.toFile().setExecutable(true) || !Files.isExecutable(probe)) {
-        throw new IOException("it is mounted noexec");
+        throw new IOException("the directory's file system is mounted noexec");
       }
       loadIn(directory.toString());
     } finally {

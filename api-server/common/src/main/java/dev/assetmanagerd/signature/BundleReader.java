@@ -77,7 +77,7 @@ final class BundleReader {
       reader.setNestingLimit(MAX_DEPTH);
       JsonObject object = JsonParser.parseReader(reader).getAsJsonObject();
       if (reader.peek() != JsonToken.END_DOCUMENT) {
-        throw new JsonParseException("text follows the object");
+        throw new JsonParseException("there is extra text after the JSON object");
       }
       return object;
     } catch (IOException | JsonParseException e) {

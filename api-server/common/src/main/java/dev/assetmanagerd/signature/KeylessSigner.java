@@ -69,7 +69,8 @@ final class KeylessSigner implements Signer {
       SigstoreTrustedRoot root =
           SigstoreTrustedRoot.from(new ByteArrayInputStream(json.getBytes(StandardCharsets.UTF_8)));
       if (root.getCAs().isEmpty() || root.getTLogs().isEmpty() || root.getCTLogs().isEmpty()) {
-        throw new IllegalArgumentException("it needs certificateAuthorities, tlogs and ctlogs");
+        throw new IllegalArgumentException(
+            "a trusted root needs certificateAuthorities, tlogs and ctlogs");
       }
       return KeylessVerifier.builder().trustedRootProvider(() -> root).build();
     } catch (SigstoreConfigurationException | GeneralSecurityException | RuntimeException e) {

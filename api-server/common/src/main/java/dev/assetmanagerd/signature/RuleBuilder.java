@@ -98,7 +98,8 @@ final class RuleBuilder {
     }
     String key = text.substring(0, equals);
     if (pairs.put(key, text.substring(equals + 1)) != null) {
-      throw new IllegalArgumentException("\"" + key + "\" is given twice, and can have one value");
+      throw new IllegalArgumentException(
+          "\"" + key + "\" is given twice, but can have only one value");
     }
   }
 

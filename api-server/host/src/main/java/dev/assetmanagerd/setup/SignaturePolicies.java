@@ -49,7 +49,7 @@ public final class SignaturePolicies {
     SignaturePolicy policy = SignaturePolicy.parse(text, file.resolveSibling("."));
     if (policy.isEmpty()) {
       throw new IllegalArgumentException(
-          "it has no rule; to check nothing, do not set the variable");
+          "it has no rule; to turn signature checks off, unset the variable");
     }
     return policy;
   }

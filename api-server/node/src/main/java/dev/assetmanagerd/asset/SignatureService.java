@@ -116,7 +116,7 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
     Optional<String> refusal = policy.refusal(asset, rest);
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition(
-          "signature_ids: without them, %s; add another signature first, or use --force"
+          "signature_ids: without these signatures, %s; add another signature first, or use --force"
               .formatted(refusal.get()));
     }
     return removal.addAllRequiredIds(ids(rest)).build();

@@ -223,7 +223,8 @@ final class BackupMaker {
           begun.toBuilder().setSha256(made.getSha256()).setSizeBytes(made.getSizeBytes()).build();
       BackupManifest found = verify(place, expected, work.part("restored")).manifest();
       if (!found.stateHash().equals(made.getStateHash())) {
-        throw new BadBackupException("its state hash is " + found.stateHash());
+        throw new BadBackupException(
+            "the backup was read back with the wrong state hash " + found.stateHash());
       }
       return registry.complete(made);
     } catch (IOException | RuntimeException e) {

@@ -120,10 +120,11 @@ final class OrphanSweep {
 
   private static void stopUnlessWanted(Deadline deadline) {
     if (Context.current().isCancelled()) {
-      throw ApiErrors.cancelled("the client gave up in the middle of a sweep");
+      throw ApiErrors.cancelled("the client cancelled the sweep for orphaned blobs");
     }
     if (deadline.isExpired()) {
-      throw ApiErrors.outcomeUnknown("the deadline passed in the middle of a sweep");
+      throw ApiErrors.outcomeUnknown(
+          "the sweep for orphaned blobs timed out; run it again with a longer timeout");
     }
   }
 

@@ -57,7 +57,8 @@ final class PartSweep {
         run(
             () -> {
               if (!leader.holds(term)) {
-                throw ApiErrors.unavailable("this node stopped leading in the middle of a sweep");
+                throw ApiErrors.unavailable(
+                    "this node lost leadership while deleting leftover upload parts");
               }
             });
     if (deleted > 0) {

@@ -265,7 +265,7 @@ final class Reaper implements LeaderJob {
             () -> {
               if (blob.backend() != backend.get()) {
                 throw new IOException(
-                    "it is stored in %s, but this cluster is configured for %s"
+                    "the blob is stored in %s, but this cluster is configured for %s"
                         .formatted(blob.backend(), backend.get()));
               }
               return blobs.delete(blob.location());

@@ -57,7 +57,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     try (Spool spool = Spool.open(target, nodeId, maxBytes, Runnable::run);
         ReadableByteChannel bytes = source.open(location, 0)) {
       if (SparseChannel.copy(bytes, Long.MAX_VALUE, spool) != stat.get().sizeBytes()) {
-        throw new IOException("its size changed while it was read");
+        throw new IOException("the blob's size changed while it was read");
       }
       SpooledFile file = spool.finish();
       Optional<Sha256> found = Optional.of(file.digest());

@@ -75,7 +75,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     List<String> unfit = unfitMembers("");
     if (stores.next.isEmpty() || (!state.hasRunning() && !unfit.isEmpty())) {
       throw ApiErrors.failedPrecondition(
-          "every member needs the next store: " + String.join("; ", unfit));
+          "every member needs the next store in its NEXT_STORE_FILE: " + String.join("; ", unfit));
     }
     Store target = stores.next.get();
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();

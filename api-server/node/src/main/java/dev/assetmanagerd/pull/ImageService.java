@@ -152,7 +152,7 @@ public record ImageService(
     if ((request.getOwnLogin() || ImageArchive.idIn(request.getSource()).isPresent())
         && !view.has(Feature.VMS)) {
       throw ApiErrors.failedPrecondition(
-          "archives and logins need format level %d; when all nodes are upgraded, run `cluster upgrade`"
+          "image archives and container registry logins need format level %d; when all nodes are upgraded, run `cluster upgrade`"
               .formatted(Feature.VMS.level()));
     }
     if (!request.getBusybox().isEmpty()) {

@@ -110,7 +110,8 @@ public final class Pulls implements LocalBuilds.Maker, AutoCloseable {
       Optional<Login> login = Optional.ofNullable(logins.remove(build.getKey()));
       if (request.getOwnLogin() && login.isEmpty()) {
         throw ApiErrors.unavailable(
-            "the leader has changed, and the new one lacks the login; repeat the pull");
+            "the leader has changed, and the new leader lacks the login for the container"
+                + " registry; repeat the pull");
       }
       return new Pull(settings, web(), target, request.build(), login, new Meter(progress))
           .run()

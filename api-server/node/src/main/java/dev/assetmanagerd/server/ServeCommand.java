@@ -29,7 +29,7 @@ final class ServeCommand extends DaemonCommand {
   @Option(
       names = "--until-ready",
       hidden = true,
-      description = "Stop as soon as the node is ready.")
+      description = "Stops as soon as the node is ready.")
   private boolean untilReady;
 
   @Override

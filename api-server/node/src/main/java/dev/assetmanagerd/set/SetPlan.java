@@ -91,7 +91,8 @@ record SetPlan(
       Caller caller = Caller.current();
       if (snapshot || !caller.roles().contains(Role.OPERATOR) || caller.agentName().isPresent()) {
         throw ApiErrors.permissionDenied(
-            "channel: only an operator who calls a node may move it, and not while uploading a snapshot");
+            "channel: only an operator who calls a node may move a channel, and the "
+                + "upload of a snapshot cannot move one");
       }
     }
   }

@@ -300,7 +300,7 @@ final class UploadCompletion {
     }
     if (bytes != size) {
       throw ApiErrors.unchanged(
-          "upload_id: the store has %d bytes of the upload, and gave %s"
+          "upload_id: the store has %d bytes of the upload, but reading them returned %s"
               .formatted(size, bytes > size ? "more" : "only " + bytes));
     }
     return new Sha256(digest.finish().sha256());

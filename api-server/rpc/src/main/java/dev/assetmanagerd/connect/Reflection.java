@@ -71,7 +71,7 @@ final class Reflection {
 
     @Override
     public Server start() {
-      throw new UnsupportedOperationException("a catalogue is not started");
+      throw new UnsupportedOperationException("a reflection-only server cannot be started");
     }
 
     @Override
@@ -101,7 +101,7 @@ final class Reflection {
 
     @Override
     public void awaitTermination() {
-      throw new UnsupportedOperationException("a catalogue never terminates");
+      throw new UnsupportedOperationException("a reflection-only server never terminates");
     }
   }
 }

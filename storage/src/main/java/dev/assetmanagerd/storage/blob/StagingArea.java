@@ -72,7 +72,11 @@ public final class StagingArea {
       String found = Files.readString(outside);
       if (!found.equals(content)) {
         throw new IOException(
-            "a file of " + content.length() + " characters came back as \"" + found + "\"");
+            "a test file of "
+                + content.length()
+                + " characters was read back as \""
+                + found
+                + "\"");
       }
     } catch (AtomicMoveNotSupportedException e) {
       throw new IOException(directory + " is on another file system than the blobs", e);
@@ -99,7 +103,10 @@ public final class StagingArea {
   public int deleteOlderThan(Duration age) throws IOException {
     if (age.compareTo(MIN_LEFTOVER_AGE) < 0) {
       throw new IllegalArgumentException(
-          "files younger than " + MIN_LEFTOVER_AGE + " may be in use, asked for " + age);
+          "files younger than "
+              + MIN_LEFTOVER_AGE
+              + " may be in use, so this age limit is too low: "
+              + age);
     }
     FileTime limit = FileTime.from(now().minus(age));
     return delete(

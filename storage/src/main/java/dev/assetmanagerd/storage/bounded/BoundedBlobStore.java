@@ -164,7 +164,7 @@ public final class BoundedBlobStore implements BlobStore {
   private void begin(LateDeletion deletion) throws IOException {
     synchronized (lateDeletions) {
       if (deletion.abandoned) {
-        throw new IOException("the caller no longer waits for it");
+        throw new IOException("the deletion was skipped, because its caller stopped waiting");
       }
       deletion.begun = true;
     }

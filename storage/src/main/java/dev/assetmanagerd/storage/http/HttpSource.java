@@ -66,7 +66,8 @@ public final class HttpSource implements BlobReader, AutoCloseable {
   @Override
   public WebResponse open(String location, long offset, long length) throws IOException {
     if (offset < 0 || length < 0) {
-      throw new IllegalArgumentException("offset " + offset + ", length " + length);
+      throw new IllegalArgumentException(
+          "negative byte range: offset " + offset + ", length " + length);
     }
     long end = length > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + length;
     return WebResponse.ofBlob(new BlobRequests(exchanges, exchanges.parse(location)), offset, end);

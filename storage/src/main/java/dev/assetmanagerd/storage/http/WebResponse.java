@@ -152,7 +152,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
     }
     int bytes = body.read(target, offset, length);
     if (bytes < 0 && position < sizeBytes) {
-      throw new EOFException("it should have " + sizeBytes);
+      throw new EOFException("the response ended early; the expected size is " + sizeBytes);
     }
     position += Math.max(0, bytes);
     if (digest != null && bytes > 0) {
@@ -225,7 +225,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
     for (long left = position; left > 0; ) {
       int bytes = in.read(buffer, 0, (int) Math.min(left, buffer.length));
       if (bytes < 0) {
-        throw new EOFException("the file is shorter now");
+        throw new EOFException("the file became shorter during the download");
       }
       again.update(buffer, 0, digest == null ? 0 : bytes);
       left -= bytes;

@@ -70,7 +70,8 @@ final class PlacementTurns {
     while (of(turn.directory).get(0) != turn) {
       wait(POLL_MILLIS);
       if (!turn.awaited.getAsBoolean()) {
-        throw new InterruptedIOException("the caller gave up before the previous request ended");
+        throw new InterruptedIOException(
+            "the caller gave up while waiting for an earlier request for the same directory");
       }
     }
   }

@@ -381,7 +381,7 @@ public final class Nodes implements AutoCloseable {
       String node, MethodDescriptor<Q, S> method, CallOptions options) {
     PeerChannel channel = channels.get(node);
     if (channel == null) {
-      throw ApiErrors.unchanged("it is not a member any more");
+      throw ApiErrors.unchanged("the node is not a member of the cluster any more");
     }
     return new SimpleForwardingClientCall<>(channel.newCall(method, options)) {
       @Override

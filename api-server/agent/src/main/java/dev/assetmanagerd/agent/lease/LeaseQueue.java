@@ -266,7 +266,8 @@ public final class LeaseQueue implements AutoCloseable {
     String id = sendAcquire(lease, lease.getAcquire().getAssetId(), lease.getLeaseId());
     if (!id.equals(lease.getLeaseId())) {
       sendRelease(id, lease); // nobody knows this id
-      throw ApiErrors.failedPrecondition("the node runs an older program");
+      throw ApiErrors.failedPrecondition(
+          "the node runs an older program, which ignores this agent's lease ids; upgrade the cluster");
     }
   }
 

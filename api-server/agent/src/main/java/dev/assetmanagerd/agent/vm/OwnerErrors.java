@@ -42,7 +42,8 @@ final class OwnerErrors {
     return ApiErrors.alreadyExists(
         "name: the VM "
             + ApiErrors.quoted(name)
-            + " exists, and this directory does not come from its head; choose another name");
+            + " exists, and this directory does not come from its head (the latest save); "
+            + "choose another name");
   }
 
   static StatusRuntimeException lastSaveMissing(Claim claim) {

@@ -171,7 +171,7 @@ final class VmPlacement {
             .filter(save -> save.getDamaged() && !save.hasDurable())
             .isPresent()) {
       throw ApiErrors.failedPrecondition(
-          "target_path: has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\""
+          "target_path: this directory has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\""
               .formatted(ApiErrors.quoted(target.getLast().getId())));
     }
   }

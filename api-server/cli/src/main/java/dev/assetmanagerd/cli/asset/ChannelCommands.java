@@ -108,13 +108,14 @@ public final class ChannelCommands {
     @Option(
         names = "--reason",
         paramLabel = "TEXT",
-        description = "Why the channel moves, for its history.")
+        description = "The reason to record in the channel's history.")
     private String reason = "";
 
     @Option(
         names = "--by",
         paramLabel = "WHO",
-        description = "Who moves it. Default: the name of the user.")
+        description =
+            "The author to record in the channel's history. Default: the name of the user.")
     private String movedBy = System.getProperty("user.name", "");
 
     @Option(
@@ -136,7 +137,7 @@ public final class ChannelCommands {
     @Parameters(
         index = "0",
         paramLabel = "CHANNEL",
-        description = "Name of the channel, with a slash.")
+        description = "Name of the channel. It must contain a slash, as in ubuntu/stable.")
     private String name = "";
 
     @Parameters(
@@ -198,7 +199,7 @@ public final class ChannelCommands {
     @Option(
         names = "--to",
         paramLabel = "REVISION",
-        description = "Returns to the target of this revision.")
+        description = "Points the channel to the asset that it had at this revision.")
     private long toRevision;
 
     @Mixin private MoveOptions move = new MoveOptions();
@@ -266,7 +267,7 @@ public final class ChannelCommands {
 
   @Command(
       name = "delete",
-      description = "Deletes a channel and its history. Its assets may then become garbage.")
+      description = "Deletes a channel and its history. Its assets may then be garbage collected.")
   static final class DeleteCommand extends ChangeCommand {
     @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
     private String name = "";

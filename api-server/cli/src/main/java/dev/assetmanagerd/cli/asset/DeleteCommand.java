@@ -47,7 +47,9 @@ final class DeleteCommand extends BulkCommand {
 
   @Mixin private Consent consent = new Consent();
 
-  @Option(names = "--force", description = "Ends the leases of the assets and deletes them.")
+  @Option(
+      names = "--force",
+      description = "Deletes the assets even if they have leases, and ends those leases.")
   private boolean force;
 
   @Option(

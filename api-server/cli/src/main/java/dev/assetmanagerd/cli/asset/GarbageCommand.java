@@ -108,7 +108,7 @@ public final class GarbageCommand extends ChangeCommand {
         names = "--max-age",
         paramLabel = "DURATION",
         description =
-            "How long an asset must have been unused, in whole seconds. Default: the "
+            "How long an asset must have been unused, such as 24h. Default: the "
                 + "node's GC_MAX_AGE.")
     private @Nullable Duration value;
 

@@ -49,7 +49,7 @@ abstract class ImageCommand extends ChangeCommand {
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "Name of the asset. Default: that of the source.")
+      description = "Name of the asset. Default: the name of the source.")
   private String name = "";
 
   @Option(
@@ -90,7 +90,8 @@ abstract class ImageCommand extends ChangeCommand {
       names = "--platform",
       paramLabel = "PLATFORM",
       description =
-          "The platform of a container image, such as linux/arm64. Default: that of the leader.")
+          "The platform of a container image, such as linux/arm64. Default: the leader "
+              + "node's platform.")
   private String platform = "";
 
   @Option(

@@ -174,7 +174,7 @@ final class ImportedFile implements Closeable {
     try {
       for (int step = 1; unpack(); step++) {
         if (step == MAX_STEPS) {
-          throw refused("the file is packed more than " + MAX_STEPS + " times");
+          throw refused("the file is compressed or archived more than " + MAX_STEPS + " times");
         }
       }
     } catch (BadImageException | ZipException | EOFException e) {

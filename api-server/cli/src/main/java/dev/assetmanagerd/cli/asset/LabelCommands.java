@@ -37,7 +37,8 @@ final class LabelCommands {
   @Command(
       name = "label",
       description =
-          "Sets and removes labels of an asset. Without any, shows the labels and their revision.")
+          "Sets and removes labels of an asset. If you give no changes, shows the "
+              + "labels and their revision.")
   static final class LabelCommand extends EditCommand {
     @Parameters(index = "0", paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";

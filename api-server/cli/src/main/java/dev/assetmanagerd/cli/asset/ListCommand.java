@@ -53,8 +53,8 @@ public final class ListCommand extends PagedCommand {
       converter = Values.Statuses.class,
       completionCandidates = Values.Statuses.class,
       description =
-          "Only this status: uploading, available, error, or deleting. The last cannot "
-              + "be combined with search words, --name or sorting.")
+          "Only this status: uploading, available, error, or deleting. The status "
+              + "deleting cannot be combined with search words, --name or sorting.")
   private AssetStatus status = AssetStatus.ASSET_STATUS_UNSPECIFIED;
 
   @Option(

@@ -133,7 +133,9 @@ final class PrefetchCommands {
 
   @Command(
       name = "where",
-      description = "Shows which nodes and agents have an asset, and how many ready copies.")
+      description =
+          "Shows which nodes and agents have an asset, and how many copies each keeps "
+              + "ready for new VMs.")
   static final class WhereCommand extends RemoteCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";

@@ -60,7 +60,8 @@ final class PrepareCommand extends ChangeCommand {
       paramLabel = "DURATION",
       description =
           "Takes a lease of this length on each asset for the holder in --for, and "
-              + "prints the leases' ids. 0s: the node's LEASE_DEFAULT_TTL. Default: no "
+              + "prints the leases' ids. With 0s, the length is the node's LEASE_DEFAULT_TTL."
+              + " Default: no "
               + "leases.")
   private @Nullable Duration leaseTtl;
 
@@ -69,7 +70,7 @@ final class PrepareCommand extends ChangeCommand {
       paramLabel = "COUNT",
       description =
           "How many copies of each large image the host keeps ready for further VMs. "
-              + "Default: its PREPARE_AHEAD.")
+              + "Default: the host's PREPARE_AHEAD.")
   private @Nullable Integer ahead;
 
   @Option(

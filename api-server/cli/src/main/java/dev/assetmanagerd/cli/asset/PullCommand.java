@@ -62,7 +62,8 @@ final class PullCommand extends ImageCommand {
       names = "--password-file",
       paramLabel = "FILE",
       description =
-          "The password or access token of --username. -: standard input. The cluster does not store it.")
+          "A file with the password or access token for --username, or - for standard "
+              + "input. The cluster does not store the password.")
   private @Nullable Path passwordFile;
 
   @Override

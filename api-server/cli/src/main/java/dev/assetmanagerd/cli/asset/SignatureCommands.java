@@ -145,7 +145,7 @@ public final class SignatureCommands {
 
     @Option(
         names = "--force",
-        description = "Removes them even if the node then refuses to prepare the asset.")
+        description = "Removes the signatures even if the node then refuses to prepare the asset.")
     private boolean force;
 
     @Override

@@ -101,7 +101,7 @@ final class UndeleteCommands {
         paramLabel = "last|N",
         description =
             "Instead of ids, selects all assets that one garbage collection deleted. "
-                + "\"asset deleted -o wide\" shows N.")
+                + "Give \"last\", or the collection's number from \"asset deleted -o wide\".")
     private String collection = "";
 
     @Option(

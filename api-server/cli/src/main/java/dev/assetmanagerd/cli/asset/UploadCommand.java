@@ -51,7 +51,7 @@ final class UploadCommand extends BulkCommand {
   @Parameters(
       arity = "1..*",
       paramLabel = "FILE",
-      description = "Files, pipes or block devices. -: standard input.")
+      description = "Files, pipes or block devices, or - for standard input.")
   private List<Path> files = new ArrayList<>();
 
   @Option(
@@ -90,7 +90,9 @@ final class UploadCommand extends BulkCommand {
   @Option(
       names = "--base",
       paramLabel = "ID|CHANNEL",
-      description = "A similar asset, such as the last version. Blocks that it has are not sent.")
+      description =
+          "A similar asset, such as the last version. Only blocks that this asset lacks"
+              + " are uploaded.")
   private String base = "";
 
   @Option(names = "--decompress", description = "Unpacks gzip, xz, zstd or bzip2 first.")

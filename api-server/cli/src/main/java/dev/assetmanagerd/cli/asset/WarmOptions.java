@@ -28,7 +28,9 @@ final class WarmOptions {
       names = "--share",
       paramLabel = "PERCENT",
       converter = Values.Percents.class,
-      description = "Moves when this share of the hosts has the asset, such as 90%%. Default: all.")
+      description =
+          "Moves the channel once this share of the hosts has the asset, such as 90%%. "
+              + "Default: all.")
   private int percent;
 
   @Option(

@@ -27,7 +27,9 @@ final class WatchCommand extends RemoteCommand {
   @Option(
       names = "--after",
       paramLabel = "POSITION",
-      description = "Begins after this position or log index. Default: now.")
+      description =
+          "Shows the changes after this position (from an earlier watch) or Raft log "
+              + "index. Default: now.")
   private String position = "";
 
   @Option(

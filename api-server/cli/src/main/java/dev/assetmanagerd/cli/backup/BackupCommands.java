@@ -83,7 +83,8 @@ public final class BackupCommands {
         names = "--keep-for",
         paramLabel = "DURATION",
         description = {
-          "With --to: how long the cluster keeps the blobs that the backup refers to, in whole seconds.",
+          "With --to: how long the cluster keeps the blobs that the backup refers to, "
+              + "such as 168h.",
           "0s: not at all. Default: 168h."
         })
     private Duration keepFor = Duration.ofDays(7);
@@ -172,8 +173,9 @@ public final class BackupCommands {
     @Option(
         names = "--blobs",
         description =
-            "Also checks that the store has the blobs that the backup refers to. For a file, this is the"
-                + " store that the node's environment variables configure.")
+            "Also checks that the store has the blobs that the backup refers to. When you"
+                + " verify a file, set the node's environment variables so that the command can"
+                + " find the store.")
     private boolean blobs;
 
     VerifyCommand(BackupFiles files) {

@@ -60,7 +60,8 @@ public final class CertificateCommands {
     @Option(
         names = "--undo",
         description =
-            "Accepts the certificates again. --name also takes the subjects of \"certificate list\".")
+            "Cancels a revocation. With this option, --name also accepts a subject from "
+                + "\"certificate list\".")
     private boolean undo;
 
     @Override

@@ -49,7 +49,7 @@ public final class ClusterCommands {
     @Option(
         names = "--to",
         paramLabel = "NODE",
-        description = "Id of the node. Default: any other.")
+        description = "Id of the new leader. Default: any voter except the current leader.")
     private String nodeId = "";
 
     @Override
@@ -177,7 +177,8 @@ public final class ClusterCommands {
     @Parameters(
         paramLabel = "LEVEL",
         description =
-            "trace, debug, info, warn, error or off; or configured, to end an earlier change now.")
+            "trace, debug, info, warn, error or off. Use \"configured\" to return to the "
+                + "configured level.")
     private String level = "";
 
     @Option(
@@ -193,7 +194,7 @@ public final class ClusterCommands {
         names = "--for",
         paramLabel = "DURATION",
         defaultValue = "15m",
-        description = "How long the change lasts, at most a day. Default: ${DEFAULT-VALUE}.")
+        description = "How long the new log level lasts, at most a day. Default: ${DEFAULT-VALUE}.")
     private Duration time = Duration.ZERO;
 
     @Override

@@ -107,7 +107,8 @@ final class MemberCommands {
     @Option(
         names = "--listener",
         description =
-            "The node follows and serves, but does not vote. Default: it becomes a voter.")
+            "The node replicates the registry and answers calls, but does not vote. "
+                + "Default: it becomes a voter.")
     private boolean listener;
 
     @Override

@@ -42,7 +42,7 @@ final class SysdumpCommand extends RemoteCommand {
       names = {"-f", "--file"},
       paramLabel = "FILE.tgz",
       required = true,
-      description = "The archive, which must not exist yet.")
+      description = "The archive to write, which must not exist yet.")
   private Path file = Path.of("");
 
   @Override

@@ -32,7 +32,9 @@ import picocli.CommandLine.Parameters;
       "The exit code is 5 if rows were skipped."
     })
 public final class ImportCommand extends RemoteCommand {
-  @Parameters(paramLabel = "FILE", description = "The database, such as assets.db.")
+  @Parameters(
+      paramLabel = "FILE",
+      description = "The SQLite database of the single-node daemon, such as assets.db.")
   private Path file = Path.of("");
 
   @Option(
@@ -59,7 +61,8 @@ public final class ImportCommand extends RemoteCommand {
       paramLabel = "DIRECTORY",
       defaultValue = "/opt/vm-assets",
       description =
-          "LOCAL_STORAGE_PATH of the old daemon. Paths below it become paths below the root of the"
+          "LOCAL_STORAGE_PATH of the daemon that wrote the database. Paths below it "
+              + "become paths below the root of the"
               + " cluster's store. Default: ${DEFAULT-VALUE}.")
   private Path oldStoragePath = Path.of("/opt/vm-assets");
 

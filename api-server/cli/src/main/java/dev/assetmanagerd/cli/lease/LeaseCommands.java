@@ -84,7 +84,7 @@ public final class LeaseCommands {
         names = "--ttl",
         paramLabel = "DURATION",
         description =
-            "How long the lease lives, in whole seconds. Default: the node's "
+            "How long the lease lasts, such as 90s or 1h. Default: the node's "
                 + "LEASE_DEFAULT_TTL.")
     public Duration ttl = Duration.ZERO;
 
@@ -140,7 +140,7 @@ public final class LeaseCommands {
     @Option(
         names = "--ttl",
         paramLabel = "DURATION",
-        description = "A new TTL, in whole seconds. Default: the TTL that each lease has.")
+        description = "A new TTL, such as 90s or 1h. Default: the TTL that each lease has.")
     private Duration ttl = Duration.ZERO;
 
     @Override
@@ -177,7 +177,7 @@ public final class LeaseCommands {
     @Option(
         names = "--expiring-within",
         paramLabel = "DURATION",
-        description = "Only leases that end within this time unless renewed, in whole seconds.")
+        description = "Only leases that are due to expire within this time, such as 10m.")
     private @Nullable Duration expiring;
 
     @Override

@@ -79,7 +79,7 @@ public final class SessionCommands {
         names = "--ttl",
         paramLabel = "DURATION",
         description = {
-          "How long the session lives unless it is renewed, in whole seconds.",
+          "How long the session lives unless it is renewed, such as 90s.",
           "Default: the node's SESSION_DEFAULT_TTL."
         })
     private Duration ttl = Duration.ZERO;
@@ -88,7 +88,7 @@ public final class SessionCommands {
         names = "--grace",
         paramLabel = "DURATION",
         description = {
-          "How long its leases outlive the session, in whole seconds.",
+          "How long the session's leases remain after it expires, such as 10m.",
           "Default: the node's SESSION_DEFAULT_GRACE."
         })
     private @Nullable Duration grace;

@@ -45,7 +45,8 @@ final class ExpandCommand extends PrintingCommand {
       names = "--layer",
       paramLabel = "FILE",
       description =
-          "A layer that the set's manifest lists for this pack. Repeat it for each, in any order.")
+          "A layer that the set's manifest lists for this pack. Give this option once "
+              + "per layer, in any order.")
   private List<Path> layers = new ArrayList<>();
 
   @Option(

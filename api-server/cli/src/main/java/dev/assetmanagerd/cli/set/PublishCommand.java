@@ -91,7 +91,7 @@ final class PublishCommand extends ChangeCommand {
   @Option(
       names = "--lease-ttl",
       paramLabel = "DURATION",
-      description = "How long the lease lasts. Default: what the nodes configure.")
+      description = "How long the lease lasts. Default: the node's LEASE_DEFAULT_TTL.")
   private @Nullable Duration leaseTtl;
 
   @Option(

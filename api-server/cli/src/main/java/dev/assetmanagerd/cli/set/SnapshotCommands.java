@@ -124,7 +124,9 @@ public final class SnapshotCommands {
 
   @Command(
       name = "delete-vm",
-      description = "Deletes all snapshots of a VM. An agent also discards its pending ones.")
+      description =
+          "Deletes all snapshots of a VM. If you call an agent, it also discards the "
+              + "VM's snapshots that it has not uploaded yet.")
   static final class DeleteVmCommand extends ChangeCommand {
     @Parameters(paramLabel = "VM", description = "The name of the VM.")
     private String name = "";

@@ -28,7 +28,7 @@ final class RepairCommand extends RemoteCommand {
   private static final Duration POLL = Duration.ofSeconds(1);
   private static final int ASSETS_PER_LINE = 10_000;
 
-  @Option(names = "--dry-run", description = "Only lists what is lost.")
+  @Option(names = "--dry-run", description = "Lists what the store has lost, without repairing it.")
   private boolean dryRun;
 
   @Option(

@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "store",
     mixinStandardHelpOptions = true,
-    description = "Repairs the blob store, or moves the cluster to another.",
+    description = "Repairs the blob store, or moves the cluster to another store.",
     subcommands = {
       StoreCommands.Move.class,
       StoreCommands.Show.class,

@@ -48,7 +48,9 @@ final class RecoverCommand extends RemoteCommand {
 
   @Option(
       names = "--force",
-      description = "Takes the store over without asking whether its owner is still running.")
+      description =
+          "Takes the store over without checking whether the cluster that owns it is "
+              + "still running.")
   private boolean force;
 
   @Option(

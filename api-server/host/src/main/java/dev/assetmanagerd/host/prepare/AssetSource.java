@@ -107,7 +107,7 @@ public interface AssetSource {
                           + asset.getId()
                           + ": this host lacks its file "
                           + ApiErrors.quoted(file.getName())
-                          + ", and the cluster has not named it"));
+                          + ", and the cluster has not said which asset holds that file"));
     }
 
     /** Why a policy refuses it or one of its members; empty if it does not. */

@@ -81,7 +81,7 @@ final class EmptyDisks {
   private static PlacementSource.OfBlocks read(Path file, long sizeBytes) throws IOException {
     List<SparseFiles.Data> parts = SparseFiles.findData(file);
     if (parts.stream().mapToLong(SparseFiles.Data::bytes).sum() > MAX_KEPT_BYTES) {
-      throw new IOException("the temporary directory has no sparse files");
+      throw new IOException("the temporary directory does not support sparse files");
     }
     Map<Long, ByteBuffer> data = new TreeMap<>();
     try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {

@@ -234,7 +234,7 @@ public final class Preparation {
     Runnable confirm =
         () -> {
           if (!reading.wasGuessed().getAsBoolean()) {
-            throw new CancellationException("the guess was wrong");
+            throw new CancellationException("the assets changed while being prepared");
           }
           confirmed.set(true);
         };

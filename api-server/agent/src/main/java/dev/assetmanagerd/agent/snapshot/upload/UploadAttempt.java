@@ -271,7 +271,7 @@ public final class UploadAttempt {
       askCluster();
       throw plan.getFilesList().stream().allMatch(this::hasMembers)
           ? e
-          : ApiErrors.unavailable("a file of its parent has just been deleted");
+          : ApiErrors.unavailable("a file of the snapshot's parent has just been deleted");
     }
   }
 
@@ -306,7 +306,8 @@ public final class UploadAttempt {
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() != Status.Code.NOT_FOUND) {
         throw ApiErrors.unavailable(
-            "the cluster has not described it: " + e.getStatus().getDescription());
+            "cannot look up the uploaded snapshot in the cluster: "
+                + e.getStatus().getDescription());
       }
       requireKnownClaim(claims);
       return entry.getContent(); // somebody has deleted it already
