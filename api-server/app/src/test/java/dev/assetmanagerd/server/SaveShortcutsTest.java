@@ -10,6 +10,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.TinyFilesAreLarge;
 import dev.assetmanagerd.process.FailPoint;
@@ -19,6 +20,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.Reflink;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -283,6 +285,28 @@ class SaveShortcutsTest extends VmFixture {
                 Extents.differences(cached(SetFiles.nameOf(template)), home.resolve("memory"))
                     .orElseThrow()))
         .isLessThan(RandomGuest.BYTES / 2);
+  }
+
+  @Test
+  void smallPatchedCloneHasItsCrcAndNoDamageOfItsBase() throws Exception {
+    String tiny = System.clearProperty(PackSizes.SMALL_PROPERTY);
+    try {
+      boot("xfs", "small");
+      assertStored();
+      for (int round = 0; round < 2; round++) {
+        save(host, name, guest.pause(home, true) + RELEASE);
+        Sha256 memory = SetFiles.nameOf(assertStored());
+        resume("round" + round);
+        assertThat(host.cache().crc(memory)).hasValue(SparseCrc.of(home.resolve("memory")));
+      }
+      Path base = cached(SetFiles.nameOf(assertStored()));
+      save(host, name, guest.pause(home, true) + RELEASE);
+      assertStored();
+      flip(base, 5);
+      resume("damaged");
+    } finally {
+      System.setProperty(PackSizes.SMALL_PROPERTY, tiny);
+    }
   }
 
   @Test

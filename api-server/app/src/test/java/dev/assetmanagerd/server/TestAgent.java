@@ -7,6 +7,7 @@ import dev.assetmanagerd.agent.catalog.StateFile;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -15,6 +16,7 @@ import java.time.Clock;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** An agent in the test's process. It can be stopped and started again on the same directory. */
@@ -108,6 +110,10 @@ final class TestAgent implements AutoCloseable {
         .mapToDouble(line -> Double.parseDouble(line.substring(series.length())))
         .findAny()
         .orElseThrow();
+  }
+
+  BlobCache cache() {
+    return Objects.requireNonNull(server).cache();
   }
 
   @Override

@@ -40,7 +40,7 @@ final class Expansion implements AutoCloseable {
   private static final Executor FETCHERS = Threads.pool("layer-fetch-%d", 16);
 
   /**
-   * @param crc empty if the file is a patched clone
+   * @param crc empty if the file is a large, patched clone
    */
   record Expanded(Path path, OptionalInt crc) {}
 
@@ -141,21 +141,48 @@ final class Expansion implements AutoCloseable {
       }
       temporary.add(clone);
       try (PageTables.Held known =
-          tables.findOrBuild(earlier, Layers.of(plain.path()), held).orElse(null)) {
-        if (known == null
-            || (!PackSizes.isLarge(file.getPack().getDataBytes()) && !held.areIntact())) {
+              tables.findOrBuild(earlier, Layers.of(plain.path()), held).orElse(null);
+          PageTables.Held own = tables.find(file).orElse(null)) {
+        if (known == null) {
           return Optional.empty();
         }
-        Layers changes = Layers.unchanged().withPacks(members.subList(0, above));
-        return Optional.of(
-            expand(
-                new PageScan(changes, Optional.of(known.table()), Optional.of(newFile())), clone));
+        List<Path> upper = members.subList(0, above);
+        OptionalInt crc = OptionalInt.empty();
+        if (!PackSizes.isLarge(file.getPack().getDataBytes())) {
+          crc = patchedCrc(held, upper);
+          if (crc.isEmpty()) {
+            return Optional.empty();
+          }
+        }
+        PageScan changes =
+            new PageScan(
+                Layers.unchanged().withPacks(upper),
+                Optional.of(known.table()),
+                own == null ? Optional.of(newFile()) : Optional.empty());
+        return Optional.of(new Expanded(expand(changes, clone).path(), crc));
       }
     } catch (BadTableException | BadPackException | NoSuchFileException e) {
       log.warn("{} cannot be made from an earlier version: {}", file.getName(), e.toString());
       tables.discardIfDamaged(earlier);
       return Optional.empty();
     }
+  }
+
+  /**
+   * A small file is checked before each use, which without a CRC means hashing all of it. Empty if
+   * the earlier version is damaged; the caller verifies the layers.
+   */
+  private static OptionalInt patchedCrc(HeldBlobs earlier, List<Path> layers) throws IOException {
+    int crc;
+    try {
+      crc = Layers.of(earlier.paths().get(0)).withPacks(layers).crc();
+    } catch (IOException e) {
+      if (earlier.areIntact()) {
+        throw e;
+      }
+      return OptionalInt.empty();
+    }
+    return earlier.areIntact() ? OptionalInt.of(crc) : OptionalInt.empty();
   }
 
   private SetFile versionBeneath(int above) throws IOException {
