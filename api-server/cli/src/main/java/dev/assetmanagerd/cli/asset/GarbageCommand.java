@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
 public final class GarbageCommand extends ChangeCommand {
   @Option(
       names = "--delete-unreferenced",
-      description = "Deletes assets that have no leases and were not used for --max-age.")
+      description =
+          "Deletes assets unused for --max-age, unless a lease, channel, set or VM protects them.")
   private boolean deleteUnreferenced;
 
   @Mixin private MaxAge maxAge = new MaxAge();
