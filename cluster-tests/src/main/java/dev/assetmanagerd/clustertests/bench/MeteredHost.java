@@ -33,21 +33,22 @@ final class MeteredHost implements AutoCloseable {
     void run() throws Exception;
   }
 
-  private MeteredHost(VmFleet fleet, boolean onXfs) throws IOException {
+  private MeteredHost(VmFleet fleet, boolean onXfs) throws Exception {
     Host host = fleet.nextHost();
     this.fleet = fleet;
     this.home = fleet.home(host);
     this.xfs = onXfs ? new LoopXfs(home, 64 << 10) : null;
     this.agent = fleet.startHost(host, Map.of());
     this.emptyMib = allocatedMib();
+    call("ListVms", "{}"); // ends the agent's warm-up, which would count towards the first row
   }
 
   /** Uses the file system of the benchmark's directory, which is expected to be ext4. */
-  static MeteredHost onExt4(VmFleet fleet) throws IOException {
+  static MeteredHost onExt4(VmFleet fleet) throws Exception {
     return new MeteredHost(fleet, false);
   }
 
-  static MeteredHost onXfs(VmFleet fleet) throws IOException {
+  static MeteredHost onXfs(VmFleet fleet) throws Exception {
     return new MeteredHost(fleet, true);
   }
 
