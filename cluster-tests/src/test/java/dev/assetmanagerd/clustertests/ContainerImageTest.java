@@ -596,4 +596,50 @@ final class ContainerImageTest {
         .containsSubsequence("add its linux-base", "add its linux-binary", "add its linux-modules")
         .doesNotContain("WARNING");
   }
+
+  @Test
+  @Order(13)
+  @Timeout(900)
+  void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesAndMoves() throws Exception {
+    int resumes = Integer.getInteger("guest.resumes", 3);
+    GuestJourney journey = new GuestJourney("checked", work);
+    try (LoopXfs xfs = new LoopXfs(work.resolve("xfs"), 16 << 10);
+        ChildProcess agent =
+            start(
+                "xfs-agent",
+                """
+                export UNKEY_ASSETMANAGERD_{CLUSTER_ID=dev,HOST_ID=xfs,AGENT_NODES=$node,AGENT_PORT=7293,TLS_MODE=disabled}
+                export UNKEY_ASSETMANAGERD_{AGENT_DIR=$PWD/xfs,PREPARE_ROOTS=$PWD/xfs/jails,OTEL_ENABLED=false,OTEL_PROMETHEUS_PORT=7668}
+                mkdir xfs/jails && exec program/assetmanagerd agent
+                """)) {
+      run(
+          """
+          curl -fsI $node/assets/initrd || (cd home && bash docs/examples/upload-debian-kernel)
+          mkdir -p self-check/dev && CGO_ENABLED=0 go build -o self-check/sbin/init $project/cluster-tests/pull/self-check/main.go
+          mke2fs -q -t ext4 -d self-check self-check.ext4 8M
+          curl -fsS -T self-check.ext4 "$node/assets/self-check?type=rootfs"
+          assetmanagerd set create vmlinux=kernel initrd=initrd rootfs.ext4=self-check --shared={vmlinux,initrd,rootfs.ext4} --empty disk=64MiB --id checked
+          assetmanagerd vm create checked --from checked --monitor qemu
+          until curl -fs 127.0.0.1:7293/readyz; do kill -0 %d || { cat xfs-agent.log; exit 1; }; sleep 0.2; done
+          """
+              .formatted(agent.pid()));
+
+      journey.travel(
+          new GuestJourney.Stop("127.0.0.1:7093", work.resolve("home/.dev/a1/jails/checked")),
+          new GuestJourney.Stop("127.0.0.1:7293", xfs.directory().resolve("jails/checked")),
+          resumes);
+    }
+
+    for (String file : List.of("memory", "disk")) {
+      List<Integer> layers = journey.layersOf(file);
+      System.out.println("layers of " + file + ": " + layers);
+      assertThat(layers).as("layers of %s", file).anyMatch(count -> count > 0);
+      if (resumes >= 12) {
+        // A new base would leave no layer at all.
+        assertThat(IntStream.range(1, layers.size()))
+            .as("a merge among the layers of %s: %s", file, layers)
+            .anyMatch(save -> layers.get(save) > 0 && layers.get(save) < layers.get(save - 1));
+      }
+    }
+  }
 }

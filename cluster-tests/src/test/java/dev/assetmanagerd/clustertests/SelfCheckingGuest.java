@@ -1,0 +1,148 @@
+package dev.assetmanagerd.clustertests;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.awaitility.core.ConditionFactory;
+
+/**
+ * One QEMU process with the guest of {@code pull/self-check}. Unlike the manual's script, it keeps
+ * the memory of a resumed guest in a file, so that saves can store its changed pages.
+ */
+final class SelfCheckingGuest implements AutoCloseable {
+  private static final Duration PATIENCE = Duration.ofMinutes(3);
+
+  /** QEMU punches holes where the guest writes zeros. */
+  private static final String QEMU =
+      """
+      exec qemu-system-x86_64 -m 128 -no-reboot -nodefaults -display none -serial stdio -qmp "unix:$1,server=on,wait=off" \
+        -machine pc,memory-backend=m -object "memory-backend-file,id=m,size=128M,mem-path=$0,share=on" \
+        -kernel vmlinux -initrd initrd -append 'console=ttyS0 quiet panic=-1' \
+        -drive file=rootfs.ext4,format=raw,if=virtio,readonly=on \
+        -drive file=disk,format=raw,if=virtio,discard=unmap,detect-zeroes=unmap $2
+      """;
+
+  private final Path directory;
+  private final Path console;
+  private final Path socket;
+  private final Process qemu;
+  private int answers;
+
+  /**
+   * Starts QEMU in a prepared directory.
+   *
+   * @param memory the file that QEMU maps and changes
+   * @param scratch a directory for the console and the monitor's socket
+   * @param incoming whether QEMU waits for {@link #loadState} instead of booting
+   */
+  SelfCheckingGuest(Path directory, Path memory, Path scratch, boolean incoming)
+      throws IOException {
+    this.directory = directory;
+    this.console = scratch.resolve("self-check.log");
+    this.socket = scratch.resolve("self-check.sock");
+    this.qemu =
+        new ProcessBuilder(
+                "sh",
+                "-c",
+                QEMU,
+                memory.toString(),
+                socket.toString(),
+                incoming ? "-incoming defer" : "")
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(console.toFile())
+            .start();
+  }
+
+  /** Returns the next line that the guest prints. */
+  String nextAnswer() {
+    Pattern answer = Pattern.compile("self-check: (.*)\\R");
+    int seen = answers++;
+    return awaitWhileRunning("the guest answers")
+        .until(
+            () -> answer.matcher(Files.readString(console)).results().skip(seen).findFirst(),
+            Optional::isPresent)
+        .orElseThrow()
+        .group(1);
+  }
+
+  /** Lets the guest verify and change its memory and disk, and returns its answer. */
+  String playRound() throws IOException {
+    monitor("cont", "");
+    qemu.getOutputStream().write('\n');
+    qemu.getOutputStream().flush();
+    return nextAnswer();
+  }
+
+  void loadState() throws IOException {
+    awaitWhileRunning("QEMU listens")
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .untilAsserted(() -> monitor("query-status", ""));
+    migrate("migrate-incoming", "cat state");
+  }
+
+  void pauseAndWriteState() throws IOException {
+    monitor("stop", "");
+    Files.deleteIfExists(directory.resolve("state"));
+    migrate("migrate", "cat >state.new && mv state.new state");
+  }
+
+  private void migrate(String command, String pipe) throws IOException {
+    // This keeps the memory out of the state.
+    monitor(
+        "migrate-set-capabilities",
+        "'capabilities': [{'capability': 'x-ignore-shared', 'state': true}]");
+    monitor(command, "'uri': 'exec:" + pipe + "'");
+    awaitWhileRunning(command + " completes")
+        .until(
+            () ->
+                monitor("query-migrate", "").contains("\"completed\"")
+                    && Files.exists(directory.resolve("state")));
+  }
+
+  @CanIgnoreReturnValue
+  private String monitor(String command, String arguments) throws IOException {
+    try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
+        BufferedReader replies = new BufferedReader(Channels.newReader(channel, UTF_8))) {
+      channel.write(
+          UTF_8.encode(
+              "{'execute': 'qmp_capabilities'} {'execute': '%s', 'arguments': {%s}, 'id': 'wanted'}"
+                  .formatted(command, arguments)));
+      String reply =
+          replies.lines().filter(line -> line.contains("\"wanted\"")).findFirst().orElse("");
+      assertThat(reply)
+          .as("%s; the console has: %s", command, Files.readString(console))
+          .contains("\"return\"");
+      return reply;
+    }
+  }
+
+  private ConditionFactory awaitWhileRunning(String condition) {
+    return await(condition)
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(20))
+        .failFast(
+            () -> {
+              assertThat(qemu.isAlive())
+                  .as("QEMU runs; the console has: %s", Files.readString(console))
+                  .isTrue();
+            });
+  }
+
+  @Override
+  public void close() {
+    qemu.destroyForcibly().onExit().join();
+  }
+}
