@@ -50,8 +50,9 @@ stage_lint() {
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
     docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release
   flake8 --max-line-length 120 docs/examples deploy/ansible/roles deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
-  gofmt -d cluster-tests/pull/probe docs/examples/go | diff /dev/null -
+  gofmt -d cluster-tests/pull/{probe,self-check} docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
+  CGO_ENABLED=0 go vet cluster-tests/pull/self-check/main.go
   cluster-tests/console/check
   proto/generate-reference --check
   deploy/site/build
