@@ -7,6 +7,12 @@ import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
+import com.google.common.collect.Iterables;
+import com.google.common.io.Closer;
+import java.util.stream.IntStream;
+import java.util.Map;
+import java.util.EnumMap;
+import java.util.Collections;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,11 +121,17 @@ final class LargeVmBench implements Callable<Integer> {
                 ? start("old", oldTree + "/assetmanagerd")
                 : null) {
       for (Case chosen : cases) {
+        Map<Side, LargeVmCases> builds = new EnumMap<>(Side.class);
         if (current != null) {
-          attempt(chosen, Side.NEW, () -> play(chosen, Side.NEW, current));
+          builds.put(Side.NEW, rows(Side.NEW, current));
         }
         if (old != null && chosen != Case.DRAIN && chosen != Case.HUGE) {
-          attempt(chosen, Side.OLD, () -> play(chosen, Side.OLD, old));
+          builds.put(Side.OLD, rows(Side.OLD, old));
+        }
+        if (chosen == Case.LIFE) {
+          lifeInTurns(builds);
+        } else {
+          builds.forEach((side, rows) -> attempt(chosen, side, () -> play(chosen, side, rows)));
         }
         if (sides.contains(Side.TAR) && chosen == Case.LIFE) {
           attempt(chosen, Side.TAR, this::tar);
@@ -139,20 +151,49 @@ final class LargeVmBench implements Callable<Integer> {
     return fleet;
   }
 
-  private void attempt(Case chosen, Side side, MeteredHost.Work work) {
+  @CanIgnoreReturnValue
+  private boolean attempt(Case chosen, Side side, MeteredHost.Work work) {
     try {
       work.run();
+      return true;
     } catch (Exception e) {
       failed = true;
       report.row(
           List.of(chosen + " FAILED: " + e.toString().replaceAll("[\n|]", " "), side.name()));
+      return false;
     }
   }
 
-  private void play(Case chosen, Side side, VmFleet fleet) throws Exception {
-    LargeVmCases rows = new LargeVmCases(fleet, (name, rounds) -> print(name, side, rounds));
+  private LargeVmCases rows(Side side, VmFleet fleet) {
+    return new LargeVmCases(fleet, (name, rounds) -> print(name, side, rounds));
+  }
+
+  /** The builds alternate in each round, and in going first, so that other load affects both. */
+  private void lifeInTurns(Map<Side, LargeVmCases> builds) throws IOException {
+    try (Closer open = Closer.create()) {
+      List<Map.Entry<Side, LargeVmCases.Life>> turns = new ArrayList<>();
+      builds.forEach(
+          (side, rows) -> attempt(Case.LIFE, side, () -> turns.add(Map.entry(side, open.register(rows.new Life())))));
+      for (int mib : lifeMib) {
+        int rounds = LargeVmCases.rounds(mib);
+        for (int round : IntStream.range(0, rounds).toArray()) {
+          boolean last = mib == Iterables.getLast(lifeMib) && round == rounds - 1;
+          for (var turn : List.copyOf(turns)) {
+            if (!attempt(Case.LIFE, turn.getKey(), () -> turn.getValue().play(mib, round)) || last) {
+              turns.remove(turn);
+              // The other build may need the disk space.
+              attempt(Case.LIFE, turn.getKey(), turn.getValue()::close);
+            }
+          }
+          Collections.reverse(turns);
+        }
+      }
+    }
+  }
+
+  private void play(Case chosen, Side side, LargeVmCases rows) throws Exception {
     switch (chosen) {
-      case LIFE -> rows.life(lifeMib);
+      case LIFE -> throw new IllegalArgumentException("LIFE runs for all builds together");
       case FORKS -> rows.forks(forkMib);
       case HISTORY ->
           rows.history(

@@ -10,6 +10,9 @@ import com.google.common.base.Stopwatch;
 import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.ListMultimap;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.common.io.Closer;
+import java.io.IOException;
+import java.io.Closeable;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -90,29 +93,47 @@ final class LargeVmCases {
     table.accept(name, List.of(cost));
   }
 
+  static int rounds(int mib) {
+    return mib <= SMALL_MIB ? 5 : 1;
+  }
+
   /**
-   * Saves a template, and moves a fork of it from ext4 to XFS. Small VMs also warm the agents up.
+   * Each round saves a template, and moves a fork of it from ext4 to XFS. The hosts stay between
+   * rounds, so small VMs also warm the agents up.
    */
-  void life(List<Integer> sizes) throws Exception {
-    try (MeteredHost ext4 = MeteredHost.onExt4(fleet);
-        MeteredHost xfs = MeteredHost.onXfs(fleet)) {
-      for (int mib : sizes) {
-        int rounds = mib <= SMALL_MIB ? 5 : 1;
-        ListMultimap<String, Cost> costs = ArrayListMultimap.create();
-        for (int round = 0; round < rounds; round++) {
-          oneLife(
-              ext4,
-              xfs,
-              mib + "-" + round,
-              mib,
-              (name, cost) -> {
-                costs.put(name, cost);
-                if (costs.get(name).size() == rounds) {
-                  table.accept(mib + " MiB, " + name, costs.get(name));
-                }
-              });
-        }
+  final class Life implements Closeable {
+    private final Closer hosts = Closer.create();
+    private final ListMultimap<String, Cost> costs = ArrayListMultimap.create();
+    private final MeteredHost ext4;
+    private final MeteredHost xfs;
+
+    Life() throws Exception {
+      ext4 = hosts.register(MeteredHost.onExt4(fleet));
+      try {
+        xfs = hosts.register(MeteredHost.onXfs(fleet));
+      } catch (Exception e) {
+        hosts.close();
+        throw e;
       }
+    }
+
+    void play(int mib, int round) throws Exception {
+      oneLife(
+          ext4,
+          xfs,
+          mib + "-" + round,
+          mib,
+          (name, cost) -> {
+            costs.put(name, cost);
+            if (round == rounds(mib) - 1) {
+              table.accept(mib + " MiB, " + name, costs.removeAll(name));
+            }
+          });
+    }
+
+    @Override
+    public void close() throws IOException {
+      hosts.close();
     }
   }
 

@@ -9,6 +9,7 @@ import dev.assetmanagerd.clustertests.LoopXfs;
 import dev.assetmanagerd.clustertests.bench.VmFleet.VmHost;
 import dev.assetmanagerd.clustertests.network.Host;
 import dev.assetmanagerd.clustertests.network.Shell;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -19,7 +20,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** A new, empty host whose agent's work is measured. Closing it deletes its files. */
-final class MeteredHost implements AutoCloseable {
+final class MeteredHost implements Closeable {
   private static final Duration PATIENCE = Duration.ofMinutes(15);
   private static final Duration IDLE_TIME = Duration.ofMillis(150);
 
