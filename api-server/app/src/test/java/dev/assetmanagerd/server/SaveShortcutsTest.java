@@ -333,27 +333,109 @@ class SaveShortcutsTest extends VmFixture {
   }
 
   @Test
+  void resumeOnAnotherFileSystemChecksTheFileAndItsEarlierVersion() throws Exception {
+    boot("xfs", "copied");
+    Path earlier = cached(SetFiles.nameOf(assertStored()));
+    save(host, name, guest.pause(home, true) + RELEASE);
+    flip(cached(SetFiles.nameOf(assertStored())), 5);
+    flip(earlier, 5); // on the device, they share this block
+    TestAgent agent = host;
+
+    try (ScratchFileSystem other =
+            ScratchFileSystem.tmpfsAt(Files.createDirectory(vm(host, "other")), "size=24m");
+        agent) {
+      resume(other.directory().resolve("vm").toString());
+    }
+  }
+
+  private void bootFromImage(TestAgent agent, String vm, int diskBytes) throws Exception {
+    host = agent;
+    name = vm;
+    upload(name + ".disk", bytes(3, diskBytes));
+    ok(create(name + ".set", "{'name': 'disk', 'assetId': '" + name + ".disk'}"));
+    ok(call(host, "Create", name, ", 'from': '" + name + ".set'"));
+    ok(prepareVm(host, name, "first", ""));
+    home = vm(host, "first");
+  }
+
+  /** Fills the disk between the save and its upload. */
+  private void saveWithFreeSpace(ScratchFileSystem disk, int freeBytes) throws Exception {
+    cutOff(host);
+    ok(call(host, "Save", name, ""));
+    host.close();
+    Path filler = disk.directory().resolve("filler");
+    Files.write(filler, new byte[(int) disk.directory().toFile().getUsableSpace() - freeBytes]);
+    network.heal();
+    ok(call(host.start(), "Await", name, "", Map.of("Connect-Timeout-Ms", "20000")));
+    Files.delete(filler);
+  }
+
+  @Test
   void firstLayerOnAnImageLeavesAFullDisk() throws Exception {
     TestAgent agent = agent("tight", "MAX_CACHE_SIZE=60MiB");
     agent.close();
     try (ScratchFileSystem disk =
             ScratchFileSystem.tmpfsAt(agent.directory.resolve("cache"), "size=24m");
         agent) {
-      agent.start();
-      upload("tight.disk", bytes(3, 6 * MIB));
-      ok(create("tight.set", "{'name': 'disk', 'assetId': 'tight.disk'}"));
-      ok(call(agent, "Create", "tight", ", 'from': 'tight.set'"));
-      ok(prepareVm(agent, "tight", "vm", ""));
-      write(vm(agent, "vm/disk"), 0, bytes(4, PAGE));
-      cutOff(agent);
-      ok(call(agent, "Save", "tight", ""));
-      agent.close();
-      Files.write(
-          disk.directory().resolve("filler"),
-          new byte[(int) disk.directory().toFile().getUsableSpace()]);
-      network.heal();
+      bootFromImage(agent.start(), "tight", 6 * MIB);
+      write(home.resolve("disk"), 0, bytes(4, PAGE));
 
-      ok(call(agent.start(), "Await", "tight", "", Map.of("Connect-Timeout-Ms", "8000")));
+      saveWithFreeSpace(disk, 0);
     }
+  }
+
+  @Test
+  void mergeWaitsUntilItLeavesSpaceForGuests() throws Exception {
+    TestAgent agent = agent("crowded", "MAX_CACHE_SIZE=60MiB");
+    agent.close();
+    try (ScratchFileSystem disk =
+            ScratchFileSystem.tmpfsAt(agent.directory.resolve("cache"), "size=24m");
+        agent) {
+      bootFromImage(agent.start(), "crowded", 2 * MIB);
+      write(home.resolve("disk"), 0, bytes(4, 2 * MIB));
+      saveWithFreeSpace(disk, 3 * MIB);
+      assertThat(ok(sets(node, "GetSet", "{'id': 'vm:crowded'}")).toString())
+          .contains("crowded.disk");
+
+      write(home.resolve("disk"), 0, bytes(5, PAGE));
+      save(host, name, "");
+      assertThat(ok(sets(node, "GetSet", "{'id': 'vm:crowded'}")).toString())
+          .doesNotContain("crowded.disk");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"durable", "pending"})
+  void snapshotOfALayeredSaveReservesSpaceForItsWholePack(String parent) throws Exception {
+    bootFromImage(agent(parent, ROOMY), parent, 2 * MIB);
+    write(home.resolve("disk"), 0, bytes(4, 2 * MIB));
+    if (parent.equals("durable")) {
+      save(host, name, RELEASE);
+      start(host, "vm:" + name, "");
+      cutOff(host);
+    } else {
+      cutOff(host);
+      ok(call(host, "Save", name, RELEASE));
+      start(host, "vm:" + name, "");
+    }
+    write(vm(host, "vm/disk"), 0, bytes(5, PAGE));
+    long before = reservedBytes();
+
+    ok(publish(host, name + ".snapshot", "'packed': true, 'files': [{'name': 'disk'}]"));
+
+    long reserved = reservedBytes() - before;
+    network.heal();
+    ok(outcome(host, name + ".snapshot"));
+    assertThat(Files.size(blob(member(name + ".snapshot")))).isBetween(2L * MIB, reserved);
+  }
+
+  private long reservedBytes() throws IOException {
+    long bytes = 0;
+    for (Path save : DurableFiles.list(host.directory.resolve("cache/pending"), "*")) {
+      for (Path file : DurableFiles.list(save, "*.packing")) {
+        bytes += Files.size(file);
+      }
+    }
+    return bytes;
   }
 }

@@ -1,27 +1,26 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import com.google.common.base.Stopwatch;
+import com.google.common.io.Closer;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
-import com.google.common.collect.Iterables;
-import com.google.common.io.Closer;
-import java.util.stream.IntStream;
-import java.util.Map;
-import java.util.EnumMap;
-import java.util.Collections;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -173,13 +172,18 @@ final class LargeVmBench implements Callable<Integer> {
     try (Closer open = Closer.create()) {
       List<Map.Entry<Side, LargeVmCases.Life>> turns = new ArrayList<>();
       builds.forEach(
-          (side, rows) -> attempt(Case.LIFE, side, () -> turns.add(Map.entry(side, open.register(rows.new Life())))));
+          (side, rows) ->
+              attempt(
+                  Case.LIFE,
+                  side,
+                  () -> turns.add(Map.entry(side, open.register(rows.new Life())))));
       for (int mib : lifeMib) {
         int rounds = LargeVmCases.rounds(mib);
         for (int round : IntStream.range(0, rounds).toArray()) {
-          boolean last = mib == Iterables.getLast(lifeMib) && round == rounds - 1;
+          boolean last = mib == lifeMib.get(lifeMib.size() - 1) && round == rounds - 1;
           for (var turn : List.copyOf(turns)) {
-            if (!attempt(Case.LIFE, turn.getKey(), () -> turn.getValue().play(mib, round)) || last) {
+            if (!attempt(Case.LIFE, turn.getKey(), () -> turn.getValue().play(mib, round))
+                || last) {
               turns.remove(turn);
               // The other build may need the disk space.
               attempt(Case.LIFE, turn.getKey(), turn.getValue()::close);

@@ -9,6 +9,7 @@ import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -110,6 +111,20 @@ public final class CacheRoom implements AutoCloseable {
   /** Whether the cache's file system has reflinks. */
   public boolean canClone() {
     return files.canClone();
+  }
+
+  /** Whether it has reflinks, and also holds this directory, which need not exist yet. */
+  public boolean canCloneTo(Path directory) {
+    try {
+      return canClone()
+          && Files.getAttribute(directory, "unix:dev")
+              .equals(Files.getAttribute(files.directory(), "unix:dev"));
+    } catch (NoSuchFileException e) {
+      Path parent = directory.getParent();
+      return parent != null && canCloneTo(parent);
+    } catch (IOException e) {
+      return false; // placing a file there reports the cause
+    }
   }
 
   /**

@@ -8,7 +8,6 @@ import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.BadTableException;
 import dev.assetmanagerd.packing.Layers;
-import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.PageScan;
 import dev.assetmanagerd.set.v1.Pack;
@@ -40,7 +39,7 @@ final class Expansion implements AutoCloseable {
   private static final Executor FETCHERS = Threads.pool("layer-fetch-%d", 16);
 
   /**
-   * @param crc empty if the file is a large, patched clone
+   * @param crc empty if the file is a patched clone that was not read
    */
   record Expanded(Path path, OptionalInt crc) {}
 
@@ -148,7 +147,7 @@ final class Expansion implements AutoCloseable {
         }
         List<Path> upper = members.subList(0, above);
         OptionalInt crc = OptionalInt.empty();
-        if (!PackSizes.isLarge(file.getPack().getDataBytes())) {
+        if (!stored.staysUnread(file)) {
           crc = patchedCrc(held, upper);
           if (crc.isEmpty()) {
             return Optional.empty();
@@ -169,8 +168,8 @@ final class Expansion implements AutoCloseable {
   }
 
   /**
-   * A small file is checked before each use, which without a CRC means hashing all of it. Empty if
-   * the earlier version is damaged; the caller verifies the layers.
+   * A small or copied file is checked before each use, which without a CRC means hashing all of it.
+   * Empty if the earlier version is damaged; the caller verifies the layers.
    */
   private static OptionalInt patchedCrc(HeldBlobs earlier, List<Path> layers) throws IOException {
     int crc;

@@ -29,10 +29,16 @@ import java.util.function.Function;
 
 /**
  * Provides the files of sets on this host. It expands packs into the cache. Thread-safe; blocks.
+ *
+ * @param target the VM's directory, if the files are about to be placed there
  */
-public record SetFiles(AssetFiles files) {
+public record SetFiles(AssetFiles files, Optional<Path> target) {
 
   private static final Striped<Lock> EXPANDING = Striped.lazyWeakLock(4096);
+
+  public SetFiles(AssetFiles files) {
+    this(files, Optional.empty());
+  }
 
   /** The name of an expanded file in the cache. It covers all that the manifest claims. */
   public static Sha256 nameOf(SetFile file) {
@@ -88,14 +94,24 @@ public record SetFiles(AssetFiles files) {
 
   /**
    * Sets a damaged copy aside. The VM's next snapshot would take over a bad bit, and replace the
-   * good one. A large layered file that is cloned is left to the scrub, because nothing else would
-   * read it.
+   * good one.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
-    boolean unread =
-        Manifests.isLayered(file) && PackSizes.isLarge(file.getPack().getDataBytes()) && canClone();
-    if (!unread && file.getSecret() && !file.getChecksum().isEmpty() && files.cache().isPresent()) {
+    if (!staysUnread(file)
+        && file.getSecret()
+        && !file.getChecksum().isEmpty()
+        && files.cache().isPresent()) {
       files.cache().get().glance(new Sha256(plainName(file)));
+    }
+  }
+
+  /** A large layered file that is cloned is left to the scrub, because nothing else reads it. */
+  boolean staysUnread(SetFile file) {
+    if (!Manifests.isLayered(file) || !PackSizes.isLarge(file.getPack().getDataBytes())) {
+      return false;
+    }
+    try (CacheRoom room = files.cache().map(LocalBlobs::room).orElse(null)) {
+      return room != null && target.map(room::canCloneTo).orElseGet(room::canClone);
     }
   }
 

@@ -284,10 +284,10 @@ final class AssetPlacer {
     if (named.pending().isPresent()) {
       return named.pending().get().hold(file.getName());
     }
-    new SetFiles(files).checkBeforeResume(file);
+    SetFiles stored = new SetFiles(files, Optional.of(call.directory().path()));
+    stored.checkBeforeResume(file);
     if (file.hasPack()) {
-      return new SetFiles(files)
-          .hold(file, checksum -> named.member(file, checksum), timeout, once);
+      return stored.hold(file, checksum -> named.member(file, checksum), timeout, once);
     }
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));

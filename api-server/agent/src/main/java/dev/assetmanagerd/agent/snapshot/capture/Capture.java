@@ -70,7 +70,7 @@ public final class Capture implements AutoCloseable {
   private final SavePlan plan;
   private final PendingFiles files;
   private final boolean packed;
-  private final boolean layered;
+  private final boolean acceptsLayers;
 
   // By the names in the save.
   private final Map<String, VmFile> sources = new LinkedHashMap<>();
@@ -87,7 +87,7 @@ public final class Capture implements AutoCloseable {
     this.plan = plan;
     this.files = files;
     this.packed = plan.request().packed();
-    this.layered = acceptsLayers && plan.request().isByOwner();
+    this.acceptsLayers = acceptsLayers;
   }
 
   /**
@@ -218,7 +218,9 @@ public final class Capture implements AutoCloseable {
   }
 
   private boolean isLayered(VmFile source) {
-    return layered && PackSizes.deservesLayers(source.sizeBytes());
+    return acceptsLayers
+        && plan.request().isByOwner()
+        && PackSizes.deservesLayers(source.sizeBytes());
   }
 
   /** The parent's file, if this host has it and the size is still the same. */
@@ -376,6 +378,10 @@ public final class Capture implements AutoCloseable {
       return Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()
           ? Objects.requireNonNull(sources.get(name)).nonZeroBytes()
           : bytes;
+    }
+    // PublishSnapshot cannot build on layers, so its pack stores their pages again.
+    if (!plan.request().isByOwner() && journal.mayHaveLayers(plan.parent(), name, acceptsLayers)) {
+      return copy.dataBytes();
     }
     // A pack has all changes since its base. If those exceed half of the file, it has no base.
     List<Data> own = KnownSets.ranges(copy.diff().get());

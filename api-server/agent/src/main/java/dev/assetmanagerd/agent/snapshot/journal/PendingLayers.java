@@ -37,6 +37,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +55,12 @@ public final class PendingLayers {
   /** Above this, a merge would only briefly put off storing the whole file. */
   private static final double MAX_STORED_AFTER_MERGE = 1.4;
 
+  /** A merge leaves as much space free as it may write, up to this. */
+  private static final long MAX_HEADROOM_BYTES = 1L << 30;
+
+  /** What the optional merges of all running uploads may write. */
+  private static final AtomicLong MERGING_BYTES = new AtomicLong();
+
   private final PendingFile file;
   private final PendingFiles files;
   private final PageTables tables;
@@ -61,6 +68,7 @@ public final class PendingLayers {
   private final List<SetFile> set;
   private final long sizeBytes;
   private final Set<Path> drafts = ConcurrentHashMap.newKeySet();
+  private long claimedBytes;
 
   public PendingLayers(PendingFile file) {
     this.file = file;
@@ -147,6 +155,9 @@ public final class PendingLayers {
         throw e;
       }
       return Optional.of(draft(layer, parent));
+    } finally {
+      MERGING_BYTES.addAndGet(-claimedBytes);
+      claimedBytes = 0;
     }
   }
 
@@ -258,15 +269,33 @@ public final class PendingLayers {
     }
     PageTable table = PageTable.open(layer.file().table().orElseThrow().path());
     double maxBytes = (wasteful ? MAX_STORED_AFTER_MERGE : MAX_STORED) * dataBytes;
-    Optional<PackDraft> merged =
-        below.isEmpty()
-            ? Optional.empty()
-            : tryTwice(() -> merge(layer, table, parent, below.get(), maxBytes));
-    return merged.isPresent()
-        ? merged.get()
-        : draft(
-            readAll(LayerStack.EMPTY, Optional.of(table), PendingFiles.part(file.name(), "whole")),
-            parent);
+    if (below.isPresent()) {
+      long upperBytes = Math.min(dataBytes, stack.pageBytes() - below.get().pageBytes());
+      if (!mayRewrite(stack, Packs.maxBytes(upperBytes))) {
+        return draft(layer, parent);
+      }
+      Optional<PackDraft> merged =
+          tryTwice(() -> merge(layer, table, parent, below.get(), maxBytes));
+      if (merged.isPresent()) {
+        return merged.get();
+      }
+    }
+    if (!mayRewrite(stack, Packs.maxBytes(dataBytes) + PageTable.maxBytes(sizeBytes, dataBytes))) {
+      return draft(layer, parent);
+    }
+    return draft(
+        readAll(LayerStack.EMPTY, Optional.of(table), PendingFiles.part(file.name(), "whole")),
+        parent);
+  }
+
+  /** Running guests may share the disk, so a merge that can wait must not fill it. */
+  private boolean mayRewrite(LayerStack stack, long bytes) {
+    if (hasTooManyMembers(stack)) {
+      return true;
+    }
+    long all = MERGING_BYTES.addAndGet(bytes - claimedBytes);
+    claimedBytes = bytes;
+    return all + Math.min(all, MAX_HEADROOM_BYTES) <= files.directory().toFile().getUsableSpace();
   }
 
   /** Empty if a layer was damaged, or the stack would remain too large. */

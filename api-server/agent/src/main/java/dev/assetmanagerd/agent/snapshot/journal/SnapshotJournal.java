@@ -254,6 +254,16 @@ public final class SnapshotJournal {
     }
   }
 
+  /** Whether a set's file has layers, or is pending and may get or build on some. */
+  public boolean mayHaveLayers(KnownSet set, String name, boolean acceptsLayers) {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null) {
+      return KnownSets.file(current(set), name).filter(Manifests::isLayered).isPresent();
+    }
+    return (acceptsLayers && file.entry().hasSave())
+        || mayHaveLayers(file.entry().getParent(), name, acceptsLayers);
+  }
+
   /** The pages in which a set's file differs from the base of its next pack, if that is known. */
   public Optional<List<Data>> changesSinceBase(KnownSet set, String name) throws IOException {
     PendingFile file = pendingFile(set, name).orElse(null);
