@@ -314,6 +314,10 @@ class ThreeNodesTest {
       String leader = cluster.awaitLeader();
       cluster.propose(leader, TestCommands.register("a-1"));
       List<String> others = cluster.ids().stream().filter(id -> !id.equals(leader)).toList();
+      for (String id : others) {
+        // Ratis does not count the vote of a member that comes back with an empty log.
+        assertThat(cluster.readsLinearizably(id, "a-1")).isTrue();
+      }
       others.forEach(cluster::crash);
 
       RaftNode alone = cluster.node(leader);
