@@ -16,7 +16,6 @@ import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
@@ -89,8 +88,7 @@ final class AssetParts {
                 catalog.age().orElse(Duration.ZERO)));
     nodes.members(catalog.members());
     ScheduledExecutorService timer = with.threads(Threads.timer("agent-timer"));
-    return new Cluster(
-        nodes, timer, with.closed(new Bucket(timer, ProcessEnvironment.variables())));
+    return new Cluster(nodes, timer, with.closed(new Bucket(timer, with.environment())));
   }
 
   private boolean isAwaited(Asset asset) {

@@ -28,6 +28,7 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
@@ -53,6 +54,7 @@ public final class HostAgent {
    *
    * @param toNodes configures each connection to a node; tests add interceptors here
    * @param bootId changes whenever the host boots
+   * @param environment has the proxy variables
    * @param closing receives what must be closed at the stop, in reverse order
    */
   public record Resources(
@@ -60,6 +62,7 @@ public final class HostAgent {
       ChannelSecurity toPeers,
       Clock clock,
       String bootId,
+      Map<String, String> environment,
       Placement placement,
       SignatureCheck signatures,
       Meters meters,

@@ -17,6 +17,7 @@ import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.http.AssetRoutes;
@@ -243,6 +244,7 @@ final class AgentServer implements DaemonCommand.Running {
                   security.toAgents(),
                   Clock.systemUTC(),
                   BootId.current(),
+                  ProcessEnvironment.variables(),
                   placement,
                   signatures,
                   metrics.meters(),

@@ -8,7 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;

@@ -152,6 +152,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
                 ChannelSecurity.PLAIN,
                 clock,
                 id + "-boot-" + boots,
+                Map.of(),
                 new Placement(roots, clock, process.add(new ReadyCopies(roots))),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),

@@ -8,7 +8,6 @@ import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.PackLayer;
@@ -33,6 +32,8 @@ import java.util.stream.Stream;
 
 /** Checks, writes and reads the content of sets. */
 public final class Manifests {
+  public static final long MAX_PACKED_FILE_BYTES = 1L << 40;
+
   /** Says which files of a directory belong to a set. */
   public static final String FILE_NAME = Placement.MANIFEST;
 
@@ -144,7 +145,7 @@ public final class Manifests {
 
   private static void checkPack(String field, SetFile file) {
     Pack pack = file.getPack();
-    if (file.getSizeBytes() > Packs.MAX_FILE_BYTES
+    if (file.getSizeBytes() > MAX_PACKED_FILE_BYTES
         || pack.getDataBytes() < 0
         || pack.getDataBytes() > file.getSizeBytes()) {
       throw ApiErrors.invalid(

@@ -32,7 +32,7 @@ import java.util.zip.CRC32C;
  * base, unless {@link LayerWriter} has written it. {@code docs/api/packs.md} describes the format.
  */
 public final class Packs {
-  public static final long MAX_FILE_BYTES = 1L << 40;
+  public static final long MAX_FILE_BYTES = Manifests.MAX_PACKED_FILE_BYTES;
   static final int HEADER_BYTES = 89;
   private static final long MAGIC = 0x414d5041434b310aL; // "AMPACK1\n"
   private static final int DIGEST_BYTES = 32;

@@ -57,6 +57,7 @@ final class LightAgent implements AutoCloseable {
                 this::connect,
                 Clock.systemUTC(),
                 BootId.current(),
+                Map.of(),
                 new Placement(config.common().prepareRoots(), Clock.systemUTC(), copies),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),

@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.base;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.client.CallFailedException;
-import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import dev.assetmanagerd.text.FileText;

@@ -18,7 +18,7 @@ import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.GetSetRequest;

@@ -15,7 +15,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetUpload;
+import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;

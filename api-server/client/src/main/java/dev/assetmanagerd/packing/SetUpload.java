@@ -1,4 +1,4 @@
-package dev.assetmanagerd.manifest;
+package dev.assetmanagerd.packing;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
@@ -6,8 +6,7 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.packing.BaseBlocks;
-import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
