@@ -112,6 +112,13 @@ stage_assets() {
   slow_tests assets
 }
 
+stage_servers() {
+  use_s3 minio
+  use_release $last_release
+  use_newer_jdk
+  tests_of api-server/app -Pfull -Dgroups=servers
+}
+
 stage_operations() {
   use_release $last_release
   slow_tests operations

@@ -599,6 +599,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(13)
+  @Tag("images")
   @Timeout(900)
   void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesAndMoves() throws Exception {
     int resumes = Integer.getInteger("guest.resumes", 3);

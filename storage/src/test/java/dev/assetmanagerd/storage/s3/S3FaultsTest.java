@@ -47,6 +47,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** With a broken connection to the store, every call ends in time, and no wrong blob is stored. */
 @Tag("slow")
+@Tag("servers")
 @Timeout(60)
 @Execution(ExecutionMode.CONCURRENT)
 class S3FaultsTest {
