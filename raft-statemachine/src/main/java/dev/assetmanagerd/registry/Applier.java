@@ -96,24 +96,24 @@ final class Applier {
     int level = entry.getFormatLevel();
     if (level < FormatLevels.BASE || level > FormatLevels.HIGHEST) {
       throw new RegistryException(
-          "the entry asks for format level %s, but this program knows %d to %d"
+          "the Raft log entry asks for format level %s, but this program supports only levels %d to %d"
               .formatted(Integer.toUnsignedString(level), FormatLevels.BASE, FormatLevels.HIGHEST));
     }
     for (Command command : entry.getCommandsList()) {
       if (!FormatLevels.isKnown(command)) {
         throw new RegistryException(
-            "the entry holds a command of no known kind, request " + command.getRequestId());
+            "the Raft log entry holds a command of no known kind; its request id is " + command.getRequestId());
       }
       if (FormatLevels.neededBy(command) > level) {
         throw new RegistryException(
-            "an entry of format level %d holds a command that needs %d, request %s"
+            "a Raft log entry of format level %d holds a command that needs level %d; its request id is %s"
                 .formatted(level, FormatLevels.neededBy(command), command.getRequestId()));
       }
     }
     Optional<String> unknown = UnknownFields.in(entry);
     if (unknown.isPresent()) {
       throw new RegistryException(
-          "the entry holds what this program does not know: " + unknown.get());
+          "the Raft log entry holds a field or value that this program does not know: " + unknown.get());
     }
     return clock.after(entry);
   }

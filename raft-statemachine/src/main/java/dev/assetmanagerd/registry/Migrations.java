@@ -79,7 +79,7 @@ final class Migrations {
     } catch (RegistryException e) {
       sql.rollback();
       throw new RegistryException(
-          "cannot bring " + file + " to schema " + BaseSchema.STEPS.size(), e);
+          "cannot migrate the database " + file + " to schema version " + BaseSchema.STEPS.size(), e);
     }
   }
 

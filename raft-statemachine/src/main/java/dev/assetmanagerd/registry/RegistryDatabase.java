@@ -149,7 +149,9 @@ public final class RegistryDatabase implements AutoCloseable {
         }
       }
     }
-    throw new RegistryBusyException("the assets cannot be counted while so many writes arrive");
+    throw new RegistryBusyException(
+        "the assets cannot be counted because the registry keeps changing; try again"
+            + " later");
   }
 
   /**

@@ -20,7 +20,7 @@ record RegistryOptions(int readers, Duration readerWait, Duration closeWait) {
       throw new IllegalArgumentException("readers must be 1 or more: " + readers);
     }
     if (readerWait.isNegative() || closeWait.isNegative()) {
-      throw new IllegalArgumentException("waits must not be negative");
+      throw new IllegalArgumentException("readerWait and closeWait must not be negative");
     }
   }
 }

@@ -209,7 +209,7 @@ class FormatLevelsTest {
       assertStops(
           registry,
           Commands.entry(1, 0, List.of(raiseFormatLevel(3))).toBuilder().setFormatLevel(2).build(),
-          "needs 3");
+          "needs level 3");
       assertStops(registry, Commands.entry(1, 0, List.of(raiseFormatLevel(UNKNOWN))), "knows 2 to");
     }
   }

@@ -178,7 +178,8 @@ public final class HostAgent {
             if (assets.secrets.mayGoToPeer(request.getAssetId(), request.getChecksum())) {
               streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
             } else {
-              response.onError(ApiErrors.notFound("this host shares no such file"));
+              response.onError(ApiErrors.notFound(
+                  "this host does not share the requested file with other hosts"));
             }
           }
         });

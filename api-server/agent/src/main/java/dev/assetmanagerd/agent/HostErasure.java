@@ -76,7 +76,9 @@ record HostErasure(
       // Its upload will show whether such a save is lost, or belongs to a later VM.
       if (snapshots.journal().pendingOf(erasure.getName()).stream()
           .anyMatch(entry -> descends(entry, erasure))) {
-        throw new IOException("a pending save may belong to the erased VM " + erasure.getName());
+        throw new IOException(
+            "the erasure cannot finish yet, because a pending save may belong to the"
+                + " erased VM " + erasure.getName());
       }
     }
   }

@@ -42,7 +42,7 @@ final class TokenCommand implements Runnable {
   int create(
       @Parameters(
               paramLabel = "NAME",
-              description = "The owner of the token, for errors and the audit trail.")
+              description = "The owner of the token, as shown in errors and the audit trail.")
           String name,
       @Option(
               names = "--role",

@@ -287,6 +287,6 @@ class SignatureCommandsTest {
     Path empty = Files.writeString(directory.resolve("empty"), "# nothing\n");
     NodeConfig config = ServiceFixture.config(Map.of("SIGNATURE_POLICY_FILE", empty.toString()));
     assertThatThrownBy(() -> SignaturePolicies.open(config, new Closing()))
-        .hasMessageContaining("it has no rule");
+        .hasMessageContaining("policy has no rule");
   }
 }

@@ -135,7 +135,7 @@ public final class TarReader {
   private void extend(char type, long size, Map<String, String> extended) throws IOException {
     if (size > limits.headerBytes()) {
       throw new BadImageException(
-          "a header has " + size + " bytes; at most " + limits.headerBytes() + " are allowed");
+          "a tar header has " + size + " bytes; at most " + limits.headerBytes() + " are allowed");
     }
     begin(size);
     byte[] bytes = content.readAllBytes();

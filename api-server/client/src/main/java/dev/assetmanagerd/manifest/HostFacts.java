@@ -116,7 +116,7 @@ public record HostFacts(Map<String, String> values) {
     }
     if (byMonitor.isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "set " + ApiErrors.quoted(setId) + " does not fit: " + String.join("; ", reasons));
+          "set " + ApiErrors.quoted(setId) + " does not fit this host: " + String.join("; ", reasons));
     }
     return List.copyOf(byMonitor.values());
   }

@@ -39,7 +39,8 @@ public record Manifest(
       platform = platform == null || platform.isMissing() ? null : platform;
       // The digest becomes a part of a URL.
       if (mediaType == null || digest == null || !digest.matches(DIGEST) || size < 0) {
-        throw new IllegalArgumentException("a descriptor needs a media type, a digest and a size");
+        throw new IllegalArgumentException(
+            "each descriptor in an OCI manifest needs a media type, a digest and a size");
       }
     }
 

@@ -74,7 +74,7 @@ final class Compressor {
   /** Needs memory for the announced length only, whatever the frame claims. */
   static byte[] decompress(ByteString frame, int length) throws BadChunkException {
     if (!isAvailable()) {
-      throw new BadChunkException("zstd cannot be loaded on the receiver's host");
+      throw new BadChunkException("the zstd library cannot be loaded on the receiver's host");
     }
     byte[] data = new byte[length];
     try {
@@ -86,6 +86,6 @@ final class Compressor {
       // The message below says more than the library's.
     }
     throw new BadChunkException(
-        "its data must be a zstd frame of the " + length + " bytes that its runs need");
+        "the chunk's data must be a zstd frame of the " + length + " bytes that its runs (byte ranges) need");
   }
 }

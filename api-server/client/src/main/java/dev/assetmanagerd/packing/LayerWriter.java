@@ -124,7 +124,8 @@ public final class LayerWriter {
             new PageScan(upper, Optional.of(table), Optional.empty()),
             (covered, update) -> covered);
     if (!merged.file().digest().equals(table.digest())) {
-      throw new BadPackException("a layer has other pages than its file");
+      throw new BadPackException(
+          "the pages of the merged layer do not match the digest of the saved file");
     }
     return merged;
   }

@@ -55,7 +55,8 @@ public record LayeredPack(
           || generations.stream().anyMatch(one -> one.members() < 1 || one.members() > depth + 1)
           || (listBytes > 0 && stack.members() != depth + 1)) {
         throw new BadPackException(
-            "its header and its trailer do not describe a file of at most 1 TiB");
+            "the pack's header or trailer is invalid, or describes a file larger than 1"
+                + " TiB");
       }
       return Optional.of(
           new LayeredPack(
@@ -70,7 +71,7 @@ public record LayeredPack(
   private static ByteBuffer read(FileChannel in, long offset, int length) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(length);
     if (offset < 0 || !Segments.fill(in, bytes, offset)) {
-      throw new BadPackException("it ends too early");
+      throw new BadPackException("the pack file ends too early");
     }
     return bytes.flip();
   }

@@ -92,7 +92,7 @@ public final class Layers {
     int depth = layered.map(LayeredPack::depth).orElse(top.getBaseChecksum().isEmpty() ? 0 : 1);
     if (depth != members.size() - 1) {
       throw new BadPackException(
-          "it builds on %d members, not on %d".formatted(depth, members.size() - 1));
+          "the pack builds on %d members (base or layer files), but %d were given".formatted(depth, members.size() - 1));
     }
     boolean packed = layered.map(pack -> !pack.stack().plainBase()).orElse(top.getBasePacked());
     Layers file =
@@ -100,7 +100,8 @@ public final class Layers {
             ? zeros().withPacks(members)
             : ofBase(members.get(depth), packed).withPacks(members.subList(0, depth));
     if (layered.isPresent() && file.hasShrunk()) {
-      throw new BadPackException("a layer is smaller than the one below it");
+      throw new BadPackException(
+          "a layer of the pack describes a smaller file than the layer that it builds on");
     }
     return file;
   }
@@ -125,7 +126,7 @@ public final class Layers {
 
   static Layers ofBase(Path base, boolean packed) throws IOException {
     if (packed && !Packs.describe(base).getPack().getBaseChecksum().isEmpty()) {
-      throw new BadPackException("its base has a base");
+      throw new BadPackException("the pack's base depends on another base, which is not allowed");
     }
     return packed ? ofPack(List.of(base)) : of(base);
   }

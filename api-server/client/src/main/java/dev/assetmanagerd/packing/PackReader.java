@@ -47,7 +47,8 @@ final class PackReader implements Segments {
       if (number == END
           ? offset != endOffset
           : (number <= upcoming || number >= Segments.count(sizeBytes))) {
-        throw new BadPackException("a record is out of order, or beyond the end");
+        throw new BadPackException(
+            "a record of the pack is out of order, or beyond the end of the file");
       }
       upcoming = number;
       atRecord = true;
@@ -78,7 +79,7 @@ final class PackReader implements Segments {
   }
 
   private static BadPackException endsEarly() {
-    return new BadPackException("it ends too early");
+    return new BadPackException("the pack file ends too early");
   }
 
   @Override

@@ -54,7 +54,9 @@ final class PackRecords {
     for (int page = changed.nextSetBit(0); page >= 0; page = changed.nextSetBit(page + 1)) {
       int at = page * PAGE;
       if (!Arrays.equals(scratch, at, at + PAGE, segment, at, at + PAGE)) {
-        throw new IOException("a record of the pack does not expand to its bytes");
+        throw new IOException(
+            "a newly compressed record of the pack does not decompress to the original"
+                + " bytes");
       }
     }
     return stored;
@@ -109,7 +111,8 @@ final class PackRecords {
     int length = pages(head, true).cardinality() * PAGE;
     int size = head.getInt(HEAD_BYTES - Integer.BYTES);
     if (size < 0 || size > length) {
-      throw new BadPackException("a record has %d bytes for pages of %d".formatted(size, length));
+      throw new BadPackException(
+          "a record of the pack declares %d bytes of data, but its pages hold %d bytes".formatted(size, length));
     }
     return HEAD_BYTES + size;
   }
@@ -149,7 +152,8 @@ final class PackRecords {
     }
     try {
       if (Zstd.decompressByteArray(target, 0, length, record.array(), HEAD_BYTES, size) != length) {
-        throw new BadPackException("a frame has fewer than its " + length + " bytes");
+        throw new BadPackException(
+            "a zstd frame decompresses to fewer than the expected " + length + " bytes");
       }
     } catch (ZstdException e) {
       throw new BadPackException("zstd says: " + e.getMessage());

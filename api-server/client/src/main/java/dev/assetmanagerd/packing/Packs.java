@@ -188,7 +188,7 @@ public final class Packs {
       header = ByteBuffer.wrap(in.readNBytes(HEADER_BYTES));
     }
     if (header.remaining() < HEADER_BYTES || header.getLong() != MAGIC) {
-      throw new BadPackException("it does not begin with the header of AMPACK1 or AMPACK2");
+      throw new BadPackException("the file does not begin with the header of AMPACK1 or AMPACK2");
     }
     long size = header.getLong();
     Pack.Builder found =
@@ -203,7 +203,7 @@ public final class Packs {
         || kind < 0
         || kind > 2) {
       throw new BadPackException(
-          "its header has %d bytes of data in a file of %d, and a base of kind %d; a file has at most 1 TiB"
+          "the pack's header has an invalid value: data size %d (at most the file size), file size %d (at most 1 TiB), or base kind %d (0 to 2)"
               .formatted(found.getDataBytes(), size, kind));
     }
     return SetFile.newBuilder()
@@ -244,7 +244,7 @@ public final class Packs {
     Checksums sums = new Checksums(file.sizeBytes(), true);
     file.writeTo(target, sums, wanted.getDataBytes());
     if (!sums.digest().equals(wanted.getSparseDigest())) {
-      throw new BadPackException("the expanded file does not have its digest");
+      throw new BadPackException("the expanded file does not have the expected digest");
     }
     return sums.crc();
   }
@@ -258,7 +258,7 @@ public final class Packs {
     SetFile header = describe(members.get(0));
     if (!header.getPack().equals(wanted.build())
         || header.getSizeBytes() != expected.getSizeBytes()) {
-      throw new BadPackException("its header differs from the manifest");
+      throw new BadPackException("the pack's header differs from the manifest");
     }
     return Layers.ofPack(members);
   }

@@ -151,7 +151,7 @@ public record PageScan(Layers source, Optional<PageTable> known, Optional<Path> 
       if (!result.digest().equals(pack.getTreeDigest())
           || result.dataBytes() != pack.getDataBytes()
           || source.sizeBytes() != expected.getSizeBytes()) {
-        throw new BadPackException("the expanded file does not have its digest");
+        throw new BadPackException("the expanded file does not have the expected digest");
       }
       return result;
     }

@@ -68,7 +68,8 @@ final class PageWriter implements Closeable {
       int bytes = run.remaining();
       dataBytes += zeros ? 0 : bytes;
       if (dataBytes > maxDataBytes) {
-        throw new BadPackException("it has more than its " + maxDataBytes + " bytes of data");
+        throw new BadPackException(
+            "the pack expands to more than its " + maxDataBytes + " bytes of declared data");
       }
       if (!zeros || (source.isPartial() && !Preallocation.tryPunchHole(path, start, bytes))) {
         SparseFiles.writeAll(out.getChannel(), run, origin);

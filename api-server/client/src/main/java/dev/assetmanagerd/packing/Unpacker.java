@@ -48,12 +48,12 @@ public final class Unpacker {
     }
     if (dataBytes() > DATA_MAX) {
       throw new BadChunkException(
-          "its runs need %d bytes of data; at most %d are allowed"
+          "the chunk's runs (byte ranges) need %d bytes of data; at most %d are allowed"
               .formatted(dataBytes(), DATA_MAX));
     }
     if (!chunk.getZstd() && chunk.getData().size() != dataBytes()) {
       throw new BadChunkException(
-          "its runs need %d bytes of data, but it has %d"
+          "the chunk's runs (byte ranges) need %d bytes of data, but it has %d"
               .formatted(dataBytes(), chunk.getData().size()));
     }
   }
@@ -70,15 +70,17 @@ public final class Unpacker {
   private void check(Run next) throws BadChunkException {
     if (next.getLength() < 1 || next.getLength() > LENGTH_MAX - length) {
       throw new BadChunkException(
-          "a run has the length %d; each needs at least 1, and all together at most %d"
+          "a run (byte range) of the chunk has the length %d; each needs at least 1 byte, and all runs together may have at most %d bytes"
               .formatted(next.getLength(), LENGTH_MAX));
     }
     if (next.hasZeros() && !next.getZeros()) {
-      throw new BadChunkException("zeros of a run is false; leave it out for data");
+      throw new BadChunkException(
+          "the field zeros of a run is false; set it to true for a range of zeros, or"
+              + " omit it for a range of data");
     }
     if (next.hasBaseOffset() && (base == null || next.getBaseOffset() < 0)) {
       throw new BadChunkException(
-          "a run has the base_offset %d; that must not be negative, and needs the base_id of an upload"
+          "a run has the base_offset %d; base_offset must not be negative, and needs the base_id field of an upload to be set"
               .formatted(next.getBaseOffset()));
     }
   }

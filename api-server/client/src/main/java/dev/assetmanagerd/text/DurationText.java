@@ -27,7 +27,7 @@ public final class DurationText {
       return Duration.ZERO;
     }
     if (text.matches("[0-9]+")) {
-      throw new AmbiguousTextException("it needs a unit, as in " + text + "s");
+      throw new AmbiguousTextException("the duration needs a unit, as in " + text + "s");
     }
     Matcher part = PART.matcher(text);
     BigDecimal millis = BigDecimal.ZERO;
@@ -49,7 +49,9 @@ public final class DurationText {
 
   private static Duration unit(String name) {
     if (name.equals("M")) {
-      throw new AmbiguousTextException("M may mean minutes or months; write m, or days");
+      throw new AmbiguousTextException(
+          "M may mean minutes or months; write m for minutes, or give months as a number"
+              + " of days");
     }
     return switch (name.toLowerCase(Locale.ROOT)) {
       case "ms", "msec", "millisecond", "milliseconds" -> Duration.ofMillis(1);
@@ -59,7 +61,7 @@ public final class DurationText {
       case "d", "day", "days" -> Duration.ofDays(1);
       case "w", "week", "weeks" -> Duration.ofDays(7);
       case "mo", "month", "months", "y", "year", "years" ->
-          throw new AmbiguousTextException("months and years differ in length; write days");
+          throw new AmbiguousTextException("months and years have no fixed length; write days");
       default -> throw new IllegalArgumentException();
     };
   }

@@ -114,7 +114,7 @@ public final class PeerNames {
   void require(X509Certificate certificate) throws CertificateException {
     if (!match(certificate)) {
       throw new CertificateException(
-          "the certificate of %s has none of the names of nodes: %s"
+          "the certificate of %s has none of the names that are allowed for nodes: %s"
               .formatted(holder(certificate), this));
     }
   }

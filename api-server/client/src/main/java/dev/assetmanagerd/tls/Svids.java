@@ -21,11 +21,12 @@ final class Svids {
    */
   static TlsIdentity identity(X509SVIDResponse response, Clock clock) throws WorkloadApiException {
     if (response.getSvidsCount() == 0) {
-      throw new WorkloadApiException("it sent no SVID");
+      throw new WorkloadApiException("the SPIFFE agent sent no SVID");
     }
     TlsIdentity identity = parsed(response.getSvids(0));
     if (!clock.instant().isBefore(identity.expiry())) {
-      throw new WorkloadApiException("it sent an SVID that has expired, at " + identity.expiry());
+      throw new WorkloadApiException(
+          "the SPIFFE agent sent an SVID that has expired, at " + identity.expiry());
     }
     return identity;
   }
@@ -40,7 +41,7 @@ final class Svids {
       return new TlsIdentity(
           svid.getPrivateKey(), svid.getChain(), List.copyOf(bundle.getX509Authorities()));
     } catch (X509SvidException | X509BundleException | RuntimeException e) {
-      throw new WorkloadApiException("it sent an invalid SVID: " + e.getMessage());
+      throw new WorkloadApiException("the SPIFFE agent sent an invalid SVID: " + e.getMessage());
     }
   }
 }

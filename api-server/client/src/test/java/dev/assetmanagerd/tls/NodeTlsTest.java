@@ -119,7 +119,7 @@ class NodeTlsTest {
       server.start().join();
       ManagedChannel channel = channel("127.0.0.1", server.activeLocalPort(), tls.toNodes());
       assertThatThrownBy(() -> ask(channel))
-          .hasStackTraceContaining("the certificate of CN=client has none of the names of nodes");
+          .hasStackTraceContaining("the certificate of CN=client has none of the names that are allowed for nodes");
       channel.shutdownNow();
     }
   }
@@ -130,7 +130,7 @@ class NodeTlsTest {
     assertThat(OwnCertificate.objection(own.current(), PeerRules.byHost(new PeerNames(List.of()))))
         .isEmpty();
     assertThat(OwnCertificate.objection(identity("CN=client"), NODES).orElseThrow())
-        .contains("has none of the names of nodes: *.nodes");
+        .contains("has none of the names that are allowed for nodes: *.nodes");
     TlsIdentity foreign = other.identity(other.issue(TestAuthority.NODE));
     assertThat(
             OwnCertificate.objection(

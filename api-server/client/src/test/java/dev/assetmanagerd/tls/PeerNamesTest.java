@@ -62,7 +62,8 @@ class PeerNamesTest {
     assertThat(none.match(CERTIFICATE)).isFalse();
     assertThatThrownBy(() -> none.require(CERTIFICATE))
         .hasMessage(
-            "the certificate of spiffe://example/node/n1 has none of the names of nodes: none is"
+            "the certificate of spiffe://example/node/n1 has none of the names that are"
+                + " allowed for nodes: none is"
                 + " configured");
   }
 

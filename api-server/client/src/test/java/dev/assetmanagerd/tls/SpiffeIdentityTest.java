@@ -111,11 +111,11 @@ class SpiffeIdentityTest {
     try (SpiffeIdentity identity = open(PATIENCE)) {
       TlsIdentity before = identity.current();
       agent.issue(ID, Duration.ofSeconds(-1));
-      awaitProblem(identity, "it sent an SVID that has expired, at ");
+      awaitProblem(identity, "the SPIFFE agent sent an SVID that has expired, at ");
       agent.issue("spiffe://example", HOUR);
-      awaitProblem(identity, "it sent an invalid SVID: ");
+      awaitProblem(identity, "the SPIFFE agent sent an invalid SVID: ");
       agent.send(X509SVID.newBuilder().setX509Svid(ByteString.copyFromUtf8("x")).build());
-      awaitProblem(identity, "it sent an invalid SVID: Certificate could not be parsed");
+      awaitProblem(identity, "the SPIFFE agent sent an invalid SVID: Certificate could not be parsed");
       assertThat(identity.current()).isSameAs(before);
       awaitCertificate(identity, agent.issue(ID, HOUR));
     }

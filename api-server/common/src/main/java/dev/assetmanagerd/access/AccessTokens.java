@@ -64,7 +64,7 @@ public record AccessTokens(List<Entry> entries) {
         || !isName(parts.get(0))
         || !SHA256.matcher(parts.get(1)).matches()) {
       throw new IllegalArgumentException(
-          "line %d is not NAME SHA-256 ROLE+ROLE with an optional expiry time".formatted(number));
+          "line %d of the token file must have the form NAME SHA-256 ROLE[+ROLE...] [EXPIRY-TIME]".formatted(number));
     }
     try {
       return new Entry(
@@ -74,7 +74,7 @@ public record AccessTokens(List<Entry> entries) {
           parts.size() == 4 ? Optional.of(Instant.parse(parts.get(3))) : Optional.empty());
     } catch (IllegalArgumentException | DateTimeParseException quoting) {
       throw new IllegalArgumentException(
-          "line %d: wrong roles, or an expiry time not in the form 2026-03-01T00:00:00Z"
+          "line %d: a role is invalid, or the expiry time is not in the form 2026-03-01T00:00:00Z"
               .formatted(number));
     }
   }

@@ -38,7 +38,9 @@ record NamePattern(String text) {
       text = text.toLowerCase(Locale.ROOT);
     }
     if (!SYNTAX.matcher(text).matches()) {
-      throw new IllegalArgumentException("\"" + text + "\" is not the name of a caller");
+      throw new IllegalArgumentException(
+          "\"" + text + "\" is not the name of a caller; use a name such as a URI, a DNS name or"
+              + " CN=NAME");
     }
   }
 

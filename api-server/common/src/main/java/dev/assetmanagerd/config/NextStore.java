@@ -25,10 +25,11 @@ final class NextStore {
     try {
       Values next = NodeConfig.read(merged(environment, EnvironmentFile.read(file.get()))).values();
       if (next.origin(StorageOptions.STORAGE_BACKEND).isEmpty()) {
-        next.refuse("the file has to set %s", StorageOptions.STORAGE_BACKEND);
+        next.refuse("the file in NEXT_STORE_FILE has to set %s", StorageOptions.STORAGE_BACKEND);
       } else if (place(next).startsWith(place(present)) || place(present).startsWith(place(next))) {
         next.refuse(
-            "the next store has to differ from the present one, and neither may lie within the other");
+            "the next store (NEXT_STORE_FILE) has to differ from the present one, and"
+                + " neither may lie within the other");
       }
       next.requireValid();
       return Optional.of(next);

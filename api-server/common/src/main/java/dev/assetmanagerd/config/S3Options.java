@@ -227,7 +227,7 @@ public final class S3Options {
       return values.find(text).isPresent();
     }
     if (values.find(text).isPresent()) {
-      values.refuse("%s and %s are both set", text, file);
+      values.refuse("%s and %s are both set; set only one of them", text, file);
     }
     try {
       var unused = Secret.read(path.get());

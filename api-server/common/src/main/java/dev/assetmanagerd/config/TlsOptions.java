@@ -96,7 +96,8 @@ public final class TlsOptions {
         && !ClusterOptions.isAlone(values)
         && values.isMissing(TLS_PEER_NAMES)) {
       values.refuse(
-          "%s is file and there are other nodes, which needs %s: the names in the nodes' certificates",
+          "%s is \"file\" and the cluster has other nodes, so %s must list the names in"
+              + " the nodes' certificates",
           TLS_MODE, TLS_PEER_NAMES);
     }
   }

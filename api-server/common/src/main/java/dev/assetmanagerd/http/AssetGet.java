@@ -132,7 +132,7 @@ record AssetGet(
           }
           return calls.refuse(
               ApiErrors.failedPrecondition(
-                  "header Range: %s needs If-Match with the ETag of the first part, because channel %s has moved; or start again from %s"
+                  "header Range: %s needs If-Match, because channel %s has moved. Send the ETag of the first part that you downloaded, or start again from %s"
                       .formatted(
                           ApiErrors.quoted(rangeHeader()), reference, AssetRoutes.pathOf(asset))),
               ResponseHeaders.of(HttpStatus.PRECONDITION_REQUIRED));

@@ -128,7 +128,8 @@ public final class ProcessLink implements AutoCloseable {
     try {
       Object message = received.poll(timeout.toNanos(), TimeUnit.NANOSECONDS);
       if (message == null) {
-        throw new IOException("no answer within " + timeout.toSeconds() + " s");
+        throw new IOException(
+            "the other agent process gave no answer within " + timeout.toSeconds() + " s");
       }
       if (message instanceof EOFException end) {
         throw end;

@@ -81,7 +81,7 @@ public final class NodeSecurity implements AutoCloseable {
           && tls.isPresent()
           && tls.get().isNode(tls.get().identity().certificate())) {
         throw new StartException(
-            "this certificate has a name from %s, so it has the rights of a node; give the agent one of its own, with the role host"
+            "the agent's certificate has a name from %s, so it has the rights of a node; give the agent a certificate of its own, with the role host"
                 .formatted(TlsOptions.TLS_PEER_NAMES));
       }
       return new NodeSecurity(tls, config.security());

@@ -61,10 +61,10 @@ final class RuleBuilder {
     }
     if (!all && !narrowed) {
       throw new IllegalArgumentException(
-          "it selects no assets; add \"type\", \"label\" or \"all\"");
+          "the rule selects no assets; add \"type\", \"label\" or \"all\"");
     }
     if (signers.isEmpty()) {
-      throw new IllegalArgumentException("it has no signer; add \"key\" or \"keyless\"");
+      throw new IllegalArgumentException("the rule has no signer; add \"key\" or \"keyless\"");
     }
     return new Rule(name, types, labels, signers);
   }

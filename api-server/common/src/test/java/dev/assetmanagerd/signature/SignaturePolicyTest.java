@@ -133,8 +133,8 @@ class SignaturePolicyTest {
           """
           key cosign.pub                        | line 1: "key" comes before
           rule two words                        | line 1: "two words" is not a valid rule name
-          rule a/all/rule b/all/key cosign.pub  | line 1, rule "a": it has no signer
-          /rule a/key cosign.pub                | line 2, rule "a": it selects no assets
+          rule a/all/rule b/all/key cosign.pub  | line 1, rule "a": the rule has no signer
+          /rule a/key cosign.pub                | line 2, rule "a": the rule selects no assets
           rule a/all/type kernel/key cosign.pub | line 1, rule "a": "all" cannot be combined
           rule a/all/key cosign.pub/rule a      | line 4: there is a rule "a" already
           """)

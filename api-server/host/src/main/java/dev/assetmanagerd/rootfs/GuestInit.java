@@ -114,7 +114,9 @@ public final class GuestInit {
             + ShellText.appending("with_command", program.commandWords())
             + ShellText.prepending("image_variables", "usual_variables", variables);
     if (settings.indexOf(0) >= 0) {
-      throw new BadImageException("the image's command or variables have a zero byte");
+      throw new BadImageException(
+          "the image's command or variables contain a zero byte (NUL), which is not"
+              + " allowed");
     }
     return settings;
   }

@@ -51,7 +51,7 @@ record GuestUser(long uid, long gid, List<Long> groups, String home) {
       throws BadImageException {
     if (row.isEmpty() && !isId(name)) {
       throw new BadImageException(
-          "the image's %s %s is not in its %s".formatted(kind, ApiErrors.quoted(name), file));
+          "the image's %s %s is not in its %s file".formatted(kind, ApiErrors.quoted(name), file));
     }
     return Long.parseLong(row.map(found -> found.get(2)).orElse(name));
   }

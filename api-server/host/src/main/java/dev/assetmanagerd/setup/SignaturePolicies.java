@@ -49,7 +49,8 @@ public final class SignaturePolicies {
     SignaturePolicy policy = SignaturePolicy.parse(text, file.resolveSibling("."));
     if (policy.isEmpty()) {
       throw new IllegalArgumentException(
-          "it has no rule; to turn signature checks off, unset the variable");
+          "the signature policy has no rule; to turn signature checks off, unset the"
+              + " variable");
     }
     return policy;
   }

@@ -139,14 +139,15 @@ public final class AssetQueries {
       throw ApiErrors.alreadyExists(
           "build_options.suggested_asset_id: asset "
               + ApiErrors.quoted(id)
-              + " exists, and is not what the query asks for");
+              + " exists, but was not built from the requested image; choose another id");
     }
     Optional<Build> running = before.filter(build -> !Builds.hasEnded(build));
     if (running.isEmpty() && view.builds().countUnfinished() >= Builds.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "build_options.enable_auto_build: "
               + Builds.MAX_UNFINISHED
-              + " builds are unfinished already; nothing was changed");
+              + " builds are unfinished already, which is the limit, so try again later;"
+              + " nothing was changed");
     }
     // An earlier result keeps its id, even if it was relabelled or has lost its bytes. So the new
     // result gets another.

@@ -164,7 +164,7 @@ public final class Registration {
     }
     if (stat.sizeBytes() > settings.maxBytes()) {
       throw ApiErrors.failedPrecondition(
-          "location: has "
+          "location: the file has "
               + stat.sizeBytes()
               + " bytes; assets may have at most "
               + settings.maxBytes());
@@ -233,7 +233,8 @@ public final class Registration {
       throw ApiErrors.failedPrecondition(
           "location: "
               + ApiErrors.quoted(location)
-              + " is named after another digest; the bytes there have "
+              + " is named after a digest that does not match its content; the bytes there have"
+              + " the digest "
               + digest);
     }
   }

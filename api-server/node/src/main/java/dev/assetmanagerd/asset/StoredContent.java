@@ -176,9 +176,9 @@ public final class StoredContent {
     if ((reading.size() >= MAX_ADMITTED && !reading.containsKey(version))
         || !admitted.tryAcquire()) {
       throw ApiErrors.resourceExhausted(
-          "location: the bytes of "
+          "location: this node is busy verifying "
               + MAX_ADMITTED
-              + " locations are being read or queued on this node; nothing was changed");
+              + " other files, which is the limit, so try again later; nothing was changed");
     }
     try {
       return CallReads.await(
@@ -250,7 +250,7 @@ public final class StoredContent {
                 .andThen(fill));
     if (bytes != stat.sizeBytes()) {
       throw ApiErrors.failedPrecondition(
-          "location: its size changed from "
+          "location: the file's size changed from "
               + stat.sizeBytes()
               + " to "
               + (bytes > stat.sizeBytes() ? "more than that" : bytes + " bytes")

@@ -172,11 +172,12 @@ final class BackupMaker {
     String sha256 = Hashing.finish(digest).hex();
     if (!sha256.equals(backup.getSha256())) {
       throw new BadBackupException(
-          "the file has the SHA-256 %s, but the backup was made with %s"
+          "the file has the SHA-256 %s, but the SHA-256 recorded for the backup is %s"
               .formatted(sha256, backup.getSha256()));
     }
     if (!unpacked.manifest().id().equals(backup.getId())) {
-      throw new BadBackupException("the file belongs to backup " + unpacked.manifest().id());
+      throw new BadBackupException(
+          "the file holds a different backup than the requested one: " + unpacked.manifest().id());
     }
     return unpacked;
   }
@@ -224,7 +225,8 @@ final class BackupMaker {
       BackupManifest found = verify(place, expected, work.part("restored")).manifest();
       if (!found.stateHash().equals(made.getStateHash())) {
         throw new BadBackupException(
-            "the backup was read back with the wrong state hash " + found.stateHash());
+            "the new backup failed verification: its registry has the unexpected state"
+                + " hash " + found.stateHash());
       }
       return registry.complete(made);
     } catch (IOException | RuntimeException e) {

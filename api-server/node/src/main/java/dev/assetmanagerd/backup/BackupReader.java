@@ -191,7 +191,7 @@ public final class BackupReader {
         BackupEntries.sums(manifestSha256, manifest.registry().sha256(), manifest.blobs().sha256());
     if (!Arrays.equals(found, expected.getBytes(StandardCharsets.UTF_8))) {
       throw new BadBackupException(
-          "the backup is damaged: %s does not have the digest of %s, which is %s"
+          "the backup is damaged: the checksum list %s does not have the digest of %s, which is %s"
               .formatted(BackupEntries.SUMS, BackupEntries.MANIFEST, manifestSha256));
     }
   }

@@ -188,7 +188,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
     Backup backup = known(request.getBackupId());
     if (backup.getLocation().isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "backup_id: the file of backup %s was sent to a client; verify that file"
+          "backup_id: the file of backup %s was sent to a client, so the cluster has no copy; verify that file by its path"
               .formatted(backup.getId()));
     }
     if (backup.getState() != Backup.State.STATE_COMPLETE) {

@@ -132,7 +132,8 @@ public final class LocalBuilds implements LeaderJob {
   private static Build step(CompletableFuture<BuildAdvanced> proposal) {
     BuildAdvanced advanced = Await.result(proposal, Await.FOREVER, ApiErrors::of);
     if (!advanced.getAdvanced()) {
-      throw new CancellationException("the build has ended");
+      throw new CancellationException(
+          "the build's progress cannot be recorded, because the build has already ended");
     }
     return advanced.getBuild();
   }

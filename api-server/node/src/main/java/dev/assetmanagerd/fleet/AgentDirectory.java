@@ -90,7 +90,7 @@ public final class AgentDirectory implements AutoCloseable {
         && isConnected(known)
         && !known.agent.getIdentity().equals(agent.getIdentity())) {
       throw ApiErrors.alreadyExists(
-          "agent.id: %s is the id of another agent, %s; set HOST_ID"
+          "agent.id: %s is the id of another agent, %s; set HOST_ID to a unique id"
               .formatted(ApiErrors.quoted(agent.getId()), known.agent.getIdentity()));
     }
     known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();

@@ -264,7 +264,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       return;
     }
     throw ApiErrors.failedPrecondition(
-        "asset_ids: %s is %s; upgrade this host's agent"
+        "asset_ids: asset %s is %s; upgrade this host's agent, which is too old to read it"
             .formatted(ApiErrors.quoted(found.asset().getId()), kind));
   }
 

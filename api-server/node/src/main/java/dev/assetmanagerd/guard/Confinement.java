@@ -192,7 +192,7 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
           denied("the bytes " + checksum + " belong to no VM that is assigned to " + who()));
     }
     return request instanceof ReadCachedBlobRequest
-        ? Optional.of(ApiErrors.notFound("checksum: no asset has these bytes"))
+        ? Optional.of(ApiErrors.notFound("checksum: no asset has this checksum"))
         : Optional.empty();
   }
 

@@ -72,7 +72,9 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
         }
         put(file, location, present.isPresent());
         if (!readBack(location).equals(found)) {
-          throw new IOException("the next store returns other bytes than it was given");
+          throw new IOException(
+              "a blob that was copied to the new store had different content when it was"
+                  + " read back");
         }
       }
       return true;
@@ -87,7 +89,8 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
   private void put(SpooledFile file, String location, boolean taken) throws IOException {
     boolean ours = file.digest().isLocation(location);
     if (taken && !ours) {
-      throw new IOException("the next store has another file at " + location + "; remove it there");
+      throw new IOException(
+          "the store that the cluster is moving to already has another file at " + location + "; remove it there");
     }
     // The index first: whoever continues an interrupted move looks only for the blob.
     if (file.index().isPresent()) {

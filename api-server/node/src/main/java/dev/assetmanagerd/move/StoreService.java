@@ -75,7 +75,8 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     List<String> unfit = unfitMembers("");
     if (stores.next.isEmpty() || (!state.hasRunning() && !unfit.isEmpty())) {
       throw ApiErrors.failedPrecondition(
-          "every member needs the next store in its NEXT_STORE_FILE: " + String.join("; ", unfit));
+          "every member must have the destination store configured in its"
+              + " NEXT_STORE_FILE: " + String.join("; ", unfit));
     }
     Store target = stores.next.get();
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
@@ -85,7 +86,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
       target.mark(id, nodeId);
       if (stores.configured.isTargetOf(id)) {
         throw ApiErrors.failedPrecondition(
-            "NEXT_STORE_FILE: " + target.name() + " is the present store under another name");
+            "NEXT_STORE_FILE: " + target.name() + " is the present store under another name; a move needs a different store");
       }
     }
     propose(

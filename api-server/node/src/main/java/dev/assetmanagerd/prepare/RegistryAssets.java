@@ -168,7 +168,7 @@ public final class RegistryAssets implements AssetSource {
         String vm = view.snapshots().find(id).map(SnapshotRecord::getVm).orElse("");
         if (!vm.isEmpty()) {
           throw ApiErrors.failedPrecondition(
-              "%s: the save %s of the VM \"%s\" is ASSET_STATUS_ERROR, because the store lacks its bytes; run \"store repair\", or go back with \"vm restore\""
+              "%s: the save %s of the VM \"%s\" has the status ASSET_STATUS_ERROR, because the store lacks its bytes; run \"store repair\", or go back with \"vm restore\""
                   .formatted(field, quoted, vm));
         }
       }

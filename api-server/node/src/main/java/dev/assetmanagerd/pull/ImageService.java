@@ -174,7 +174,8 @@ public record ImageService(
       throw ApiErrors.resourceExhausted(
           "source: "
               + Builds.MAX_UNFINISHED
-              + " builds and pulls are unfinished already; nothing was changed");
+              + " builds and pulls are unfinished already, which is the limit, so try again"
+              + " later; nothing was changed");
     }
     return true;
   }
@@ -310,7 +311,7 @@ public record ImageService(
                         .orElseThrow(
                             () ->
                                 ApiErrors.notFound(
-                                    "key: there is no pull " + ApiErrors.quoted(asked.getKey())))));
+                                    "key: there is no image pull with the key " + ApiErrors.quoted(asked.getKey())))));
   }
 
   @Override

@@ -128,7 +128,8 @@ public final class VmRecovery {
   }
 
   private static StatusRuntimeException overtaken() {
-    return ApiErrors.failedPrecondition("another cluster has taken the store meanwhile");
+    return ApiErrors.failedPrecondition(
+        "another cluster has taken over the store during this recovery");
   }
 
   /** The cluster owns its store, and VMs keep running. */

@@ -91,8 +91,8 @@ record SetPlan(
       Caller caller = Caller.current();
       if (snapshot || !caller.roles().contains(Role.OPERATOR) || caller.agentName().isPresent()) {
         throw ApiErrors.permissionDenied(
-            "channel: only an operator who calls a node may move a channel, and the "
-                + "upload of a snapshot cannot move one");
+            "channel: only an operator may move a channel, by calling a node rather than"
+                + " an agent, and not as part of a snapshot upload");
       }
     }
   }

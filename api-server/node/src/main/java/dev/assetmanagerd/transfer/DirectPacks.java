@@ -47,7 +47,8 @@ public record DirectPacks(Supplier<Optional<DirectUploads>> store) {
         || pack.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE
         || !Sha256.isUniqueLocation(pack.getLocation())) {
       throw ApiErrors.failedPrecondition(
-          "asset_id: only a node can send the bytes of " + ApiErrors.quoted(pack.getId()));
+          "asset_id: a direct download from the store is not possible; ask a node for the"
+              + " bytes of asset " + ApiErrors.quoted(pack.getId()));
     }
     return message(bucket.get().signGet(pack.getLocation(), VALIDITY));
   }

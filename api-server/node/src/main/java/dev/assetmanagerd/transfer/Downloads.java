@@ -160,7 +160,7 @@ final class Downloads {
         throw ApiErrors.permissionDenied(
             "id: asset "
                 + ApiErrors.quoted(asset.getId())
-                + " holds the secrets of a VM, so the role reader is not enough");
+                + " holds the secrets of a VM, so the role reader is not enough to download it");
       }
       Range range = Range.of(request, asset);
       if (asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
@@ -189,7 +189,7 @@ final class Downloads {
           PackedChunk chunk = packer.next(verifies ? digests : ByteSink.NONE);
           if (chunk == null) {
             throw ApiErrors.dataLoss(
-                "asset " + asset.getId() + ": storage has fewer bytes of it than were registered");
+                "asset " + asset.getId() + ": the stored file has fewer bytes than were registered");
           }
           if (verifies && packer.position() == end) {
             verify(asset, sparse, digests.finish()); // before the last chunk leaves

@@ -91,7 +91,8 @@ final class UploadCompletion {
     if (!running.add(id)) {
       throw ErrorReason.COMPLETION_RUNNING.addTo(
           ApiErrors.unchanged(
-              "upload_id: another call completes this upload on this node; ask again when it has ended"));
+              "upload_id: another call completes this upload on this node right now;"
+                  + " retry when that call has ended"));
     }
     try {
       return complete(scope, id);
@@ -209,7 +210,7 @@ final class UploadCompletion {
 
   private static RuntimeException partGone(UploadPart part) {
     return ApiErrors.dataLoss(
-        "upload_id: the %d bytes at offset %d are not in the store as they were written; abort it"
+        "upload_id: the %d bytes at offset %d are missing or damaged in the store; abort the upload and start again"
             .formatted(part.getSizeBytes(), part.getOffset()));
   }
 
@@ -226,7 +227,8 @@ final class UploadCompletion {
     Optional<BlobStat> stat = direct.stat(upload.getId());
     if (stat.isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "upload_id: the store has no bytes of the upload yet; send the signed request first");
+          "upload_id: the store has no bytes of the upload yet; first send the file to"
+              + " the store with the upload's presigned request");
     }
     Sha256 digest = new Sha256(upload.getChecksum());
     try (DirectUploads.Taken taken =

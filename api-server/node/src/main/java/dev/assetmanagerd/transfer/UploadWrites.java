@@ -95,7 +95,8 @@ final class UploadWrites implements AutoCloseable {
     }
     if (upload.getDirect()) {
       throw ApiErrors.failedPrecondition(
-          "upload_id: the upload is direct; its bytes go to the store with the signed request");
+          "upload_id: the upload is direct, so send its bytes to the store with the"
+              + " presigned request, not to a node");
     }
     if (header.getOffset() != upload.getOffset()) {
       throw ApiErrors.failedPrecondition(

@@ -76,7 +76,7 @@ final class Watcher {
       if (page.isEmpty()) {
         stream.onError(
             ApiErrors.outOfRange(
-                "after: this node's history begins after %s, so it cannot resume from %s; try another node, or watch from now on and list again"
+                "after: this node's change history begins after position %s, so it cannot resume from %s; try another node, or start a new watch without a position and list the assets again"
                     .formatted(history.beginning().plus(offset), position.plus(offset))));
         return false;
       }

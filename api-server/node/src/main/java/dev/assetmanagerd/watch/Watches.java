@@ -122,11 +122,12 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
     Position after = asked.map(position -> position.plus(-offset)).orElseGet(history::end);
     if (after.index() > history.end().index() || (offset > 0 && after.index() < 0)) {
       throw ApiErrors.outOfRange(
-          "after: %s is not a position of this cluster, whose log ends at %s; after a restore, watch from now on and list again"
+          "after: %s is not a position of this cluster, whose log ends at %s; after a restore, start a new watch without a position and list the assets again"
               .formatted(after.plus(offset), history.end().plus(offset)));
     }
     if (watchers.size() >= WATCHERS_MAX) {
-      throw ApiErrors.resourceExhausted("this node has " + WATCHERS_MAX + " watchers already");
+      throw ApiErrors.resourceExhausted(
+          "this node has " + WATCHERS_MAX + " watchers already, which is the limit; try another node");
     }
     Watcher watcher = new Watcher(stream, filter, after, offset, nanoClock.getAsLong());
     watchers.add(watcher);

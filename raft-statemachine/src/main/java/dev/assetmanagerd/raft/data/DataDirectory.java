@@ -251,7 +251,7 @@ public final class DataDirectory {
         owner.founders().isEmpty() ? owner.restoredWith() : owner.founders().keySet();
     if (!begun && !founders.isEmpty() && !founders.equals(peers)) {
       throw new IOException(
-          "this node is bootstrapping its cluster with %s, and knows no leader yet. Until then CLUSTER_PEERS must name these members, but it names %s"
+          "this node is bootstrapping its cluster with the members %s. Until a leader is elected, CLUSTER_PEERS must name these members, but it names %s"
               .formatted(founders, new TreeSet<>(peers)));
     }
   }
@@ -317,7 +317,7 @@ public final class DataDirectory {
     }
     if (found.bootstrapped() && noRaft) {
       throw new DamagedException(
-          "%s says that node %s has been part of cluster %s, but %s is missing or empty, and with it the votes of this node"
+          "%s says that node %s has been part of cluster %s, but %s is missing or empty, so this node's Raft log and votes are lost"
               .formatted(marker(), found.nodeId(), found.clusterId(), raft()));
     }
     owner = found;

@@ -125,7 +125,7 @@ final class DirectoryCheck {
     } else if (stored.isEmpty()) {
       if (!mayBeWithoutMembers(log, reached)) {
         throw new DamagedException(
-            "%s %s. It lists the members of the cluster, and the Raft log no longer has them"
+            "the file %s %s. It lists the members of the cluster, and the Raft log no longer has them"
                 .formatted(file, file.exists() ? "cannot be read" : "is missing"));
       }
       file.delete();
@@ -146,7 +146,7 @@ final class DirectoryCheck {
   private void checkConnected(LogFiles.Extent log, long applied, long snapshot) throws IOException {
     if (applied > snapshot && log.last() < applied) {
       throw new DamagedException(
-          "the Raft log in %s ends with entry %d, but %d have been applied: its end is lost"
+          "the Raft log in %s ends with entry %d, but entries up to %d have been applied: its end is lost"
               .formatted(group, log.last(), applied));
     }
     long start = Math.max(applied, snapshot);

@@ -108,7 +108,7 @@ final class LogFiles {
       read(segment, newest);
       if (!segment.open() && last != segment.last()) {
         throw new DamagedException(
-            "%s ends with entry %d instead of %d".formatted(segment.path(), last, segment.last()));
+            "the Raft log file %s ends with entry %d instead of %d".formatted(segment.path(), last, segment.last()));
       }
       if (segment.open()) {
         // Ratis assumes that entries that it can read are synced, and acknowledges them.
@@ -130,7 +130,7 @@ final class LogFiles {
   private void finish(Segment segment, Segment next) throws IOException {
     if (next.first() != last + 1) {
       throw new DamagedException(
-          "%s is unfinished and ends with entry %d, and %s begins with %d: the entries between them are lost"
+          "the Raft log file %s is unfinished and ends with entry %d, but the next file %s begins with %d: the entries between them are lost"
               .formatted(segment.path(), last, next.path(), next.first()));
     }
     Path finished = current.resolve("log_%d-%d".formatted(segment.first(), last));
@@ -177,7 +177,7 @@ final class LogFiles {
       boolean mayBeTorn = newest && segment.open() && last >= applied;
       if (!mayBeTorn || !TornTail.cutOff(segment.path(), end)) {
         throw new DamagedException(
-            "%s cannot be read after entry %d: %s".formatted(segment.path(), last, e.getMessage()),
+            "the Raft log file %s cannot be read after entry %d: %s".formatted(segment.path(), last, e.getMessage()),
             e);
       }
       LOG.warn(

@@ -113,7 +113,9 @@ public final class RestoredDirectory {
   public void finish(String clusterId, String nodeId, String lineage, Path registry)
       throws IOException {
     if (lineage.isEmpty()) {
-      throw new IllegalArgumentException("a restored cluster needs a lineage of its own");
+      throw new IllegalArgumentException(
+          "a restored cluster needs a new lineage (cluster history id), but none was"
+              + " given");
     }
     LogPosition position = RegistryDatabase.positionOf(registry);
     if (position.index() < 0) {

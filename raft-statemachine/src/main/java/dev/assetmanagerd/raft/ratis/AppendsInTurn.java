@@ -141,7 +141,7 @@ final class AppendsInTurn {
       } else if (durable) {
         answer.complete(reply);
       } else if (division.getInfo().getLifeCycleState().isClosingOrClosed()) {
-        answer.completeExceptionally(new IOException("the log is closed"));
+        answer.completeExceptionally(new IOException("the Raft log is closed"));
       } else {
         SOON.execute(() -> acknowledge(request, reply, answer));
       }
@@ -177,7 +177,9 @@ final class AppendsInTurn {
       } catch (ExecutionException e) {
         // failed, so not pending any more
       } catch (TimeoutException e) {
-        throw new IOException("a snapshot cannot be installed while entries are written", e);
+        throw new IOException(
+            "a Raft snapshot cannot be installed while entries are written to the log,"
+                + " and those writes did not finish in time", e);
       } catch (InterruptedException e) {
         throw Await.interrupted("for entries to be written", e);
       }

@@ -83,7 +83,7 @@ public final class ConnectionWatchdog {
         .getServerRpc()
         .handleException(
             RaftPeerId.valueOf(member),
-            new SocketTimeoutException("the connection does not work"),
+            new SocketTimeoutException("the connection to the Raft member does not work"),
             true);
   }
 

@@ -66,7 +66,7 @@ final class ListenerTimer {
     }
     if (timer.isAlive()) {
       throw new IOException(
-          "%s has not ended within %d ms".formatted(timer.getName(), TIMEOUT_MILLIS));
+          "the thread %s has not ended within %d ms".formatted(timer.getName(), TIMEOUT_MILLIS));
     }
   }
 }

@@ -263,7 +263,9 @@ public final class BackupHandler {
   private Backup required(String id) {
     return rows.find(id)
         .orElseThrow(
-            () -> new RegistryException("backup " + id + " has disappeared within the command"));
+            () -> new RegistryException(
+                "backup " + id + " has disappeared from the registry while a command was being applied to"
+                    + " it"));
   }
 
   private static Outcome begun(Backup backup) {

@@ -290,7 +290,7 @@ final class DeletionHandler {
     int ended = asset.getReferenceCount() == 0 ? 0 : sql.update(END_LEASES, asset.getId());
     if (ended != asset.getReferenceCount()) {
       throw new RegistryException(
-          "asset %s counted %d leases but had %d"
+          "the registry is inconsistent: asset %s has a lease count of %d, but %d leases were found"
               .formatted(asset.getId(), asset.getReferenceCount(), ended));
     }
   }

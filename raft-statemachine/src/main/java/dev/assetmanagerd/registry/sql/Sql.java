@@ -215,7 +215,7 @@ public final class Sql implements AutoCloseable {
     } else if (argument == null) {
       statement.setObject(position, null);
     } else {
-      throw new IllegalArgumentException("cannot bind a " + argument.getClass());
+      throw new IllegalArgumentException("cannot bind an SQL parameter of " + argument.getClass());
     }
   }
 

@@ -80,7 +80,8 @@ public final class AssetRows {
   private static void putLabel(Map<String, Asset.Builder> byId, Row row) {
     Asset.Builder asset = byId.get(row.text(1));
     if (asset == null) {
-      throw new RegistryException("the query returned a label of another asset");
+      throw new RegistryException(
+          "the SQL query for labels returned a label of an asset that was not requested");
     }
     asset.putLabels(row.text(2), row.text(3));
   }

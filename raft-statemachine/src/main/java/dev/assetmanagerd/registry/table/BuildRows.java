@@ -220,7 +220,8 @@ public final class BuildRows {
   }
 
   private Build existing(String key) {
-    return find(key).orElseThrow(() -> new RegistryException("the build " + key + " is lost"));
+    return find(key).orElseThrow(() -> new RegistryException(
+        "the build " + key + " is unexpectedly missing from the registry"));
   }
 
   private void insertLabels(String buildKey, int role, Map<String, String> labels) {

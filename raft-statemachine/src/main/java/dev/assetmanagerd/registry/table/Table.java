@@ -20,7 +20,9 @@ public record Table(
 
   public Table {
     if (!hashQuery.startsWith("SELECT ")) {
-      throw new IllegalArgumentException("the table " + name + " needs a query for the state hash");
+      throw new IllegalArgumentException(
+          "the definition of the table " + name + " needs a SELECT statement as its hashQuery, which reads the rows that replicas"
+              + " hash to compare their state");
     }
   }
 

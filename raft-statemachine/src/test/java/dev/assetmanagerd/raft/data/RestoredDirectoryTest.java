@@ -105,7 +105,7 @@ class RestoredDirectoryTest {
       DataDirectory second = restored.openDirectory("n1");
       assertThatThrownBy(() -> second.requireWhole(Set.of("n1")))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("this node is bootstrapping its cluster with [n1, n2, n3]")
+          .hasMessageContaining("this node is bootstrapping its cluster with the members [n1, n2, n3]")
           .hasMessageContaining("names [n1]");
       second.requireWhole(members);
       assertThat(second.founders()).isEmpty();

@@ -35,7 +35,8 @@ final class StagedName {
 
   private static String prefix(String nodeId) {
     if (!NODE_ID.matcher(nodeId).matches()) {
-      throw new IllegalArgumentException("node id \"" + nodeId + "\" is not " + NODE_ID);
+      throw new IllegalArgumentException(
+          "node id \"" + nodeId + "\" does not match the pattern " + NODE_ID);
     }
     return PREFIX + nodeId + "-";
   }

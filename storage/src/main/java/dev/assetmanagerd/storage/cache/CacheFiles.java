@@ -226,7 +226,7 @@ final class CacheFiles implements AutoCloseable {
       if (file != null) {
         DurableFiles.discard(file);
       }
-      throw new CacheDiskException("cannot make a file of " + sizeBytes + " bytes", e);
+      throw new CacheDiskException("cannot create a cache file of " + sizeBytes + " bytes", e);
     }
   }
 

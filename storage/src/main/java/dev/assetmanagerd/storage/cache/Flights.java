@@ -128,7 +128,7 @@ final class Flights implements AutoCloseable {
     } catch (RejectedExecutionException e) {
       counters.refused.increment();
       throw new CacheBusyException(
-          "%s blobs are being fetched and %s more wait; this one is refused"
+          "%s blobs are being fetched and %s more wait in the queue, which is the limit; try again later"
               .formatted(options.concurrency(), options.maxWaiting()));
     }
     flights.put(wanted.digest(), flight);

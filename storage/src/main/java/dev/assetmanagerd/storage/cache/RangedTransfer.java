@@ -205,10 +205,11 @@ final class RangedTransfer {
       }
       if (deadlineNanos - now <= 0) {
         throw new InterruptedIOException(
-            "not fetched in time: " + seen + " of " + sizeBytes + " bytes arrived");
+            "the blob was not fetched in time: " + seen + " of " + sizeBytes + " bytes arrived");
       }
       if (stalledAt - now <= 0) {
-        throw new IOException("sent no data for " + options.stallTimeout().toMillis() + " ms");
+        throw new IOException(
+            "the download source sent no data for " + options.stallTimeout().toMillis() + " ms");
       }
       try {
         return event.get(Math.min(stalledAt - now, deadlineNanos - now), TimeUnit.NANOSECONDS);
@@ -248,7 +249,7 @@ final class RangedTransfer {
       }
       if (sink.at < part.end() && (attempt == MAX_TRIES || abandoned)) {
         throw failure == null
-            ? new EOFException("ended at byte " + sink.at + " of " + sizeBytes)
+            ? new EOFException("the download ended at byte " + sink.at + " of " + sizeBytes)
             : failure;
       }
     }

@@ -130,7 +130,8 @@ public final class Extents {
     Cursor(Path file) throws IOException {
       LibC libC = LibC.INSTANCE;
       if (libC == null || !ByteOrder.nativeOrder().equals(ByteOrder.LITTLE_ENDIAN)) {
-        throw new IOException("extents cannot be read on this platform");
+        throw new IOException(
+            "a file's extents (its block layout on disk) cannot be read on this platform");
       }
       try {
         fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);

@@ -134,7 +134,8 @@ record HttpLocation(URI uri) {
     } catch (UnknownHostException e) {
       throw new IllegalArgumentException("\"" + bracketed + "\" is not an IPv6 address", e);
     }
-    throw new IllegalArgumentException("\"" + bracketed + "\" is an IPv4 address inside IPv6");
+    throw new IllegalArgumentException(
+        "\"" + bracketed + "\" is an IPv4 address inside IPv6; write it as a plain IPv4 address");
   }
 
   private static HttpLocation parse(

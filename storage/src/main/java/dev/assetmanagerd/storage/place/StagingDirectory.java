@@ -195,7 +195,9 @@ final class StagingDirectory implements AutoCloseable {
     try (DirectoryStream<Path> parent =
         Files.newDirectoryStream(directory.resolveSibling(""), name::equals)) {
       if (!(parent instanceof SecureDirectoryStream<Path> secureParent)) {
-        throw new IOException("this platform cannot remove files safely");
+        throw new IOException(
+            "this platform cannot remove files safely: Java provides no"
+                + " SecureDirectoryStream here");
       }
       removeFilesIn(secureParent, name, true);
     }

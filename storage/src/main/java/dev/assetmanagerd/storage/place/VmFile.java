@@ -138,7 +138,7 @@ public final class VmFile {
     FileStore disk = Files.getFileStore(held.path());
     if (!EXACT_HOLES.contains(disk.type()) || disk.getBlockSize() > SparseFiles.BLOCK_BYTES) {
       throw refused(
-          "is on %s with blocks of %d bytes; a diff needs ext4, XFS or Btrfs with at most 4096"
+          "is on a file system of type %s with blocks of %d bytes; a diff needs ext4, XFS or Btrfs with blocks of at most 4096 bytes"
               .formatted(disk.type(), disk.getBlockSize()));
     }
     try (FileChannel file = FileChannel.open(held.path())) {

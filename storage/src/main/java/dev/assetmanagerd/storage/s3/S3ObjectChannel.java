@@ -144,7 +144,8 @@ final class S3ObjectChannel implements ReadableByteChannel {
     Duration left = left(deadline);
     ByteBuffer next = queue.take(step.compareTo(left) < 0 ? step : left);
     if (next == null && position < announcedEnd) {
-      throw new IOException("the body ended at " + position + " of " + announcedEnd + " bytes");
+      throw new IOException(
+          "the S3 response body ended after " + position + " of " + announcedEnd + " bytes");
     }
     return next;
   }
@@ -221,7 +222,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
       queue.cancel();
       String sent = range == null ? "all of it" : range;
       throw new IOException(
-          "%s does not support ranges: asked for %s from byte %s on, it sent %s"
+          "%s does not support ranges: when asked for the object %s starting at byte %s, it sent %s"
               .formatted(calls.options().storeName(), key, position, sent));
     }
     Long length = answer.contentLength();

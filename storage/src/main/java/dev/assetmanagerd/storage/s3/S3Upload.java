@@ -174,7 +174,7 @@ final class S3Upload {
     log.error("{} has {} after {} bytes were put; deleting it", key, found, source.sizeBytes());
     objects.deleteVersion(key, head.etag());
     throw new IOException(
-        "%s has stored other bytes than were sent: %s has %s instead of %s bytes of the SHA-256 %s"
+        "%s has stored other bytes than were sent: the object %s has %s, but should have %s bytes with the SHA-256 %s"
             .formatted(
                 calls.options().storeName(), key, found, source.sizeBytes(), source.digest()));
   }

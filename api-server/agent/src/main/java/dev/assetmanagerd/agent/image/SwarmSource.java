@@ -338,7 +338,8 @@ final class SwarmSource implements BlobSource {
       pausedNanos = 0;
       int bytes = current.read(target);
       if (bytes < 0) {
-        throw new EOFException("the other host has sent too few bytes");
+        throw new EOFException(
+            "the other host ended the transfer before it had sent all requested bytes");
       }
       waitedNanos += System.nanoTime() - begin - pausedNanos;
       bytesOfPeer += bytes;

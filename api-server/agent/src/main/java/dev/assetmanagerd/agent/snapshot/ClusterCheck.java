@@ -96,7 +96,8 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
         }
         if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {
           throw ApiErrors.failedPrecondition(
-              "packed: the node runs an older program; upgrade the cluster");
+              "packed: the node runs an older program, which does not support packed"
+                  + " snapshots; upgrade the cluster");
         }
       }
     }

@@ -88,7 +88,9 @@ public record HostAssets(
 
     private void retain() {
       if (!files.retain()) {
-        throw ApiErrors.unavailable("the snapshot's upload has just ended; call again");
+        throw ApiErrors.unavailable(
+            "the snapshot's local files were released because its upload has just ended;"
+                + " call again");
       }
     }
 

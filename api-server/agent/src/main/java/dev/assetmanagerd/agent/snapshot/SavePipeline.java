@@ -169,7 +169,8 @@ final class SavePipeline {
   private StatusRuntimeException noSpace(Exception cause) {
     int pending = journal.pending().size();
     return ApiErrors.resourceExhausted(
-        "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for them: "
+        "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for the files of"
+            + " this save: "
             + cause.getMessage()
             + (pending == 0
                 ? ""

@@ -41,7 +41,8 @@ record ClusterRegistry(Cluster cluster, OfflineAnswers offline) implements Owner
     } catch (StatusRuntimeException e) {
       throw e.getStatus().getCode() == Status.Code.UNIMPLEMENTED
           ? ApiErrors.failedPrecondition(
-              "the node runs an older program, which knows no VMs; upgrade the cluster")
+              "the node runs an older program, which does not support VMs; upgrade the"
+                  + " cluster")
           : e;
     }
   }

@@ -48,7 +48,7 @@ final class OwnerErrors {
 
   static StatusRuntimeException lastSaveMissing(Claim claim) {
     return ApiErrors.dataLoss(
-        "name: this host has accepted the save %s, which is not the VM's head: its entry is damaged (see \"vm pending\"), or the cluster was restored. \"vm release %s --force\" continues from the head"
+        "name: this host has accepted the save %s, which is not the VM's head (its latest save in the cluster). Either the host's record of the save is damaged (see \"vm pending\"), or the cluster was restored from a backup. \"vm release %s --force\" continues from the head"
             .formatted(ApiErrors.quoted(claim.getLastSave()), claim.getName()));
   }
 
@@ -83,7 +83,7 @@ final class OwnerErrors {
 
   static StatusRuntimeException runHasEnded(String name) {
     return ApiErrors.failedPrecondition(
-        "header Idempotency-Key: the run of the VM %s that this call started has ended; use a new key to start another"
+        "header Idempotency-Key: this key was used for an earlier run of the VM %s, which has ended; use a new key to prepare the VM again"
             .formatted(ApiErrors.quoted(name)));
   }
 }

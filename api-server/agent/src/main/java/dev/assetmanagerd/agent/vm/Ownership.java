@@ -205,7 +205,8 @@ final class Ownership {
           || found.getLastSave().isEmpty()
           || pending.flatMap(new Lineage(journal)::lost).isPresent()) {
         throw ApiErrors.unavailable(
-            "name: only the cluster knows the last save of this VM, and it does not answer");
+            "name: only the cluster knows the last save of this VM, and the cluster does"
+                + " not answer");
       }
       return Optional.of(new Grant(found, Optional.empty()));
     }
@@ -296,7 +297,8 @@ final class Ownership {
     Optional<Verdict> verdict = protocol.read(claim);
     if (verdict.isEmpty() && isInDoubt(claim)) {
       throw ApiErrors.unavailable(
-          "name: the cluster has not confirmed that this host owns the VM, and it does not answer");
+          "name: the cluster has not confirmed that this host owns the VM, and the"
+              + " cluster does not answer");
     }
     return verdict.isEmpty() ? Optional.of(claim) : requireDecided(claim, verdict.get());
   }

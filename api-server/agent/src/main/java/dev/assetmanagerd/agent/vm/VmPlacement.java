@@ -157,7 +157,7 @@ final class VmPlacement {
       throw VmDirectory.refused("target_path", e);
     } catch (IOException e) {
       throw ApiErrors.unavailable(
-          "target_path: cannot remove the files of the last run: " + FileText.describe(e));
+          "target_path: cannot remove the files left by the VM's previous run: " + FileText.describe(e));
     }
   }
 
@@ -171,7 +171,7 @@ final class VmPlacement {
             .filter(save -> save.getDamaged() && !save.hasDurable())
             .isPresent()) {
       throw ApiErrors.failedPrecondition(
-          "target_path: this directory has the only intact files of the damaged save %s. Use a new directory, or keep them with \"vm create NAME --directory\""
+          "target_path: this directory has the only intact files of the damaged save %s. Use a new directory, or keep these files with \"vm create NAME --directory\""
               .formatted(ApiErrors.quoted(target.getLast().getId())));
     }
   }

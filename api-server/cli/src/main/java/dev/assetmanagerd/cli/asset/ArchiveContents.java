@@ -106,7 +106,8 @@ record ArchiveContents(Archive archive) {
     }
     if (directories.size() > 1 && !directories.contains("")) {
       throw ImportedFile.refused(
-          "the archive has images in several directories; unpack it, and run one of "
+          "the archive has images in several directories; unpack it, and run one of these"
+              + " commands: "
               + Choices.of("assetmanagerd asset import", directories));
     }
     return Optional.of(new ImageLayout(archive, directories.get(0)));

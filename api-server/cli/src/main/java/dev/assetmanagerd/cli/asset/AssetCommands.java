@@ -166,7 +166,7 @@ public final class AssetCommands {
 
   @Command(
       name = "register",
-      description = "Registers a file that is already in the cluster's store as an asset.")
+      description = "Creates an asset from a file that is already in the cluster's store.")
   static final class RegisterCommand extends ChangeCommand {
     @Parameters(
         paramLabel = "LOCATION",

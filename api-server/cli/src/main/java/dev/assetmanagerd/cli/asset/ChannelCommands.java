@@ -143,7 +143,7 @@ public final class ChannelCommands {
     @Parameters(
         index = "1",
         paramLabel = "ID|CHANNEL",
-        description = "The asset, or a channel that points to it.")
+        description = "The new target: an asset, or another channel whose current asset is used.")
     private String target = "";
 
     @Mixin private MoveOptions move = new MoveOptions();
@@ -191,7 +191,9 @@ public final class ChannelCommands {
 
   @Command(
       name = "rollback",
-      description = "Undoes the last move. Run again, it undoes the move before that one.")
+      description =
+          "Undoes the last move of a channel. Each further rollback undoes one earlier"
+              + " move.")
   static final class RollbackCommand extends ChangeCommand {
     @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
     private String name = "";

@@ -83,7 +83,8 @@ abstract class ImageCommand extends ChangeCommand {
       names = "--busybox",
       paramLabel = "ID|CHANNEL",
       description =
-          "A static busybox for --init, of the image's architecture. Default: the cluster's.")
+          "The asset with a static busybox for --init. It must match the image's"
+              + " architecture. Default: the cluster's BUILDER_BUSYBOX.")
   private String busybox = "";
 
   @Option(
@@ -98,14 +99,17 @@ abstract class ImageCommand extends ChangeCommand {
       names = "--overlay",
       paramLabel = "ID|CHANNEL|none",
       description =
-          "A tar archive with files to add to a container image, such as an init. Default: the cluster's.")
+          "A tar archive with files to add to a container image, such as an init."
+              + " Default: the cluster's BUILDER_OVERLAY.")
   private String overlay = "";
 
   @Option(
       names = "--free-space",
       paramLabel = "BYTES",
       converter = Values.Sizes.class,
-      description = "Free space in the file system of a container image. Default: the cluster's.")
+      description =
+          "Free space to leave in the file system that is built from a container image."
+              + " Default: the cluster's BUILDER_FREE_SPACE.")
   private @Nullable Long freeBytes;
 
   @Override

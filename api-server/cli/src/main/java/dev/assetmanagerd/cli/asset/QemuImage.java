@@ -68,7 +68,8 @@ record QemuImage(Path file, Format format) {
 
   private static CallFailedException needsOtherFiles() {
     return ImportedFile.refused(
-        "the disk has a backing file or a data file; if you trust it, make one file of it with: qemu-img convert -O raw");
+        "the disk has a backing file or a data file; if you trust it, convert it to a"
+            + " single file with: qemu-img convert -O raw");
   }
 
   private record Result(int exitCode, String output) {

@@ -46,19 +46,19 @@ final class WatchCommand extends RemoteCommand {
       paramLabel = "TYPE",
       converter = Values.Types.class,
       completionCandidates = Values.Types.class,
-      description = "Only for assets of this type.")
+      description = "Shows only changes to assets of this type.")
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
   @Option(
       names = "--label",
       paramLabel = "KEY=VALUE",
-      description = "Only for assets with this label. May be given several times.")
+      description = "Shows only changes to assets with this label. May be given several times.")
   private List<Values.Label> labels = new ArrayList<>();
 
   @Option(
       names = "--id",
       paramLabel = "ASSET-ID",
-      description = "Only for this asset. May be given several times.")
+      description = "Shows only changes to this asset. May be given several times.")
   private List<String> ids = new ArrayList<>();
 
   @Override

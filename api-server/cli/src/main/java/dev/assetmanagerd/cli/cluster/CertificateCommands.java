@@ -101,7 +101,7 @@ public final class CertificateCommands {
     }
   }
 
-  @Command(name = "list", description = "Lists what is revoked.")
+  @Command(name = "list", description = "Lists the revoked certificates and names.")
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {

@@ -44,7 +44,7 @@ public final class ImportCommand extends RemoteCommand {
 
   @Option(
       names = "--skip-missing-blobs",
-      description = "Skips assets whose blob is not in the store. The default.")
+      description = "Skips assets whose blob is not in the store. This is the default.")
   private boolean skipMissingBlobs;
 
   @Option(

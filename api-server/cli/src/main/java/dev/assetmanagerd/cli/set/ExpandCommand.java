@@ -38,15 +38,15 @@ final class ExpandCommand extends PrintingCommand {
   @Option(
       names = "--base",
       paramLabel = "FILE",
-      description = "The blob that the pack builds on, if it has one.")
+      description = "The base file. Needed if the pack holds only the differences from a base.")
   private @Nullable Path base;
 
   @Option(
       names = "--layer",
       paramLabel = "FILE",
       description =
-          "A layer that the set's manifest lists for this pack. Give this option once "
-              + "per layer, in any order.")
+          "A layer (an earlier pack that this one builds on) that the set's manifest"
+              + " lists for this pack. Give this option once per layer, in any order.")
   private List<Path> layers = new ArrayList<>();
 
   @Option(

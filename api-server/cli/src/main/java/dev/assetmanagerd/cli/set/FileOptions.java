@@ -37,7 +37,9 @@ public final class FileOptions {
   @Option(
       names = "--omit",
       paramLabel = "NAME",
-      description = "Leaves out a prepared file on purpose. May be given several times.")
+      description =
+          "Excludes a file from the save although it was prepared for the VM. May be"
+              + " given several times.")
   private List<String> omit = new ArrayList<>();
 
   @Option(

@@ -73,7 +73,9 @@ final class PublishCommand extends ChangeCommand {
   @Option(
       names = "--ttl",
       paramLabel = "DURATION",
-      description = "Deletes the VM's snapshots after this time without a new one. Default: never.")
+      description =
+          "Deletes the VM's snapshots if no new snapshot is published for this long."
+              + " Default: never.")
   private @Nullable Duration ttl;
 
   @Option(

@@ -106,7 +106,7 @@ record ExportDirectory(Path path) {
       boolean exists = Files.isRegularFile(blob);
       if (!exists || !UploadedFile.sha256(blob).equals(member.getKey())) {
         throw ApiErrors.dataLoss(
-            "%s, which \"%s\" needs, is %s"
+            "the exported file %s, which \"%s\" needs, is %s"
                 .formatted(blob, member.getValue(), exists ? "damaged" : "missing"));
       }
     }

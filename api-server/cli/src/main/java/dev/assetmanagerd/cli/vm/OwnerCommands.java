@@ -48,14 +48,17 @@ final class OwnerCommands {
         names = "--target",
         required = true,
         paramLabel = "DIR",
-        description = "A new directory, or one from which the VM was saved and released.")
+        description =
+            "Where to put the VM's files: a new directory, or one from which the VM was"
+                + " saved and released.")
     private Path target = Path.of("");
 
     @Option(
         names = "--monitor",
         paramLabel = "TEXT",
         description =
-            "This host's VMM and its version, which must match saved memory. Default: the VM's own --monitor.")
+            "This host's VMM and its version. To resume saved memory, it must match the"
+                + " VMM that saved it. Default: the value stored with the VM.")
     private String monitor = "";
 
     @Option(
@@ -122,7 +125,8 @@ final class OwnerCommands {
     @Option(
         names = "--assume-consistent",
         description =
-            "Accepts memory and state although a disk was modified later, or the host has rebooted since.")
+            "Saves the memory and state files even if a disk was modified, or the host"
+                + " rebooted, after they were written.")
     private boolean assumeConsistent;
 
     @Option(
@@ -211,7 +215,8 @@ final class OwnerCommands {
         names = "--ownership-token",
         paramLabel = "TOKEN",
         description =
-            "Waits for the saves that were made under this token from \"vm prepare -o json\", even if the VM has been taken over or replaced since.")
+            "The token from \"vm prepare -o json\". Waits for the saves of the owner that"
+                + " got this token, even if the VM has been taken over or replaced since.")
     private String token = "";
 
     @Override

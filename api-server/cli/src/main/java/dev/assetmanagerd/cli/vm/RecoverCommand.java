@@ -43,7 +43,8 @@ final class RecoverCommand extends RemoteCommand {
   @Option(
       names = "--skip-damaged",
       description =
-          "Continues without unreadable recovery records. Their VMs may then have an older state.")
+          "Skips recovery records that cannot be read. The affected VMs may be recovered"
+              + " to an older state.")
   private boolean skipDamaged;
 
   @Option(

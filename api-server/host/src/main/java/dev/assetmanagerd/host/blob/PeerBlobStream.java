@@ -184,7 +184,7 @@ public final class PeerBlobStream implements SparseChannel {
             : new Unpacker(message.getBytes());
     if (!chunk.hasNext() || chunk.length() > leftBytes) {
       throw new IOException(
-          "%s sent a chunk of %d bytes when %d were left"
+          "node %s sent a chunk of %d bytes when only %d bytes of the blob were left"
               .formatted(nodeId, chunk.length(), leftBytes));
     }
     leftBytes -= chunk.length();

@@ -326,7 +326,8 @@ public final class Preparation {
     PrepareRequests.checkDirectory("directory", directory);
     if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
       throw ApiErrors.permissionDenied(
-          "directory: is on this agent's host, and the caller is on another");
+          "directory: the path is on this agent's host, but the caller is on another"
+              + " host; call the agent from its own host");
     }
     return placement.open(Path.of(directory));
   }

@@ -36,7 +36,7 @@ interface FoundingRule {
     Set<String> named = Set.copyOf(theirs);
     if (!named.equals(founders)) {
       throw new RefusedException(
-          "CLUSTER_PEERS names %s here and %s on %s: all initial members need the same list"
+          "CLUSTER_PEERS names %s on this node, but %s on node %s: all initial members need the same list"
               .formatted(new TreeSet<>(founders), new TreeSet<>(named), id));
     }
   }
@@ -51,7 +51,7 @@ interface FoundingRule {
     }
     if (!answer.getNodeId().equals(id)) {
       throw new RefusedException(
-          "the address of %s in CLUSTER_PEERS belongs to %s".formatted(id, answer.getNodeId()));
+          "the address of node %s in CLUSTER_PEERS belongs to a different node, %s".formatted(id, answer.getNodeId()));
     }
   }
 }

@@ -74,7 +74,7 @@ final class FreshRule implements FoundingRule {
     Founding founding = Founding.of(clusterId, answer.getFoundersMap());
     if (!founding.lineage().equals(answer.getLineage())) {
       throw new RefusedException(
-          "%s was bootstrapped with this node, but has lineage \"%s\" instead of %s"
+          "node %s was bootstrapped together with this node, but has the lineage (cluster history id) \"%s\" instead of %s"
               .formatted(answer.getNodeId(), answer.getLineage(), founding.lineage()));
     }
     return founding;
@@ -82,7 +82,7 @@ final class FreshRule implements FoundingRule {
 
   private RefusedException unknownDirectory(Foundation answer) {
     return new RefusedException(
-        "%s is part of cluster %s, which was not bootstrapped with this node's empty directory: %s has, or may have, taken part before. If its disk is not mounted, mount it. If the data are lost, \"assetmanagerd node rebuild\" brings it back from the others. If it never was a member, start it with CLUSTER_JOIN"
+        "node %s is part of cluster %s, which already exists. This node's data directory is empty, although %s has, or may have, taken part before. If its disk is not mounted, mount it. If the data are lost, \"assetmanagerd node rebuild\" brings it back from the others. If it never was a member, start it with CLUSTER_JOIN"
             .formatted(answer.getNodeId(), clusterId, nodeId));
   }
 }

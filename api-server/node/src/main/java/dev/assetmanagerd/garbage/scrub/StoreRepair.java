@@ -151,7 +151,9 @@ final class StoreRepair {
         spool = null;
         return found;
       }
-      throw new IOException("the copy on this node was damaged while it was read");
+      throw new IOException(
+          "this node's copy of the blob turned out to be damaged, so it cannot be used"
+              + " for the repair");
     } finally {
       if (spool != null) {
         spool.close();

@@ -56,14 +56,14 @@ class FoundingRuleTest {
     refused("n1", "a1", waits.toBuilder().setClusterId("test").build())
         .hasMessageContaining("n2 in CLUSTER_PEERS belongs to cluster \"test\"");
     refused("n1", "a1", waits.toBuilder().setNodeId("n3").build())
-        .hasMessageContaining("the address of n2 in CLUSTER_PEERS belongs to n3");
+        .hasMessageContaining("node n2 in CLUSTER_PEERS belongs to a different node, n3");
     refused("n1", "a1", waits.toBuilder().clearFounderIds().addFounderIds("n2").build())
-        .hasMessageContaining("names [n1, n2, n3] here and [n2] on n2");
+        .hasMessageContaining("names [n1, n2, n3] on this node, but [n2] on node n2");
     refused("n1", "a1", waits.toBuilder().clearIncarnation().build())
         .hasMessageContaining("n2 did not report the name of its directory");
     Founding pair = Founding.of("prod", Map.of("n1", "a1", "n2", "b1"));
     refused("n1", "a1", begun("n2", pair))
-        .hasMessageContaining("names [n1, n2, n3] here and [n1, n2] on n2");
+        .hasMessageContaining("names [n1, n2, n3] on this node, but [n1, n2] on node n2");
   }
 
   /**

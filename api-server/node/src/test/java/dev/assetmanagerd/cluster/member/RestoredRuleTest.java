@@ -40,7 +40,7 @@ class RestoredRuleTest {
     Foundation other = waits("n1", LINEAGE).toBuilder().addFounderIds("n4").build();
     assertThatThrownBy(() -> rule.judge(Map.of("n1", other)))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("names [n1, n2, n3] here and [n1, n2, n3, n4] on n1");
+        .hasMessageContaining("names [n1, n2, n3] on this node, but [n1, n2, n3, n4] on node n1");
   }
 
   @Test

@@ -154,7 +154,8 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
             .orElseThrow(
                 () ->
                     rejected(
-                        "target_path: %s has %s of another VM; use a new directory",
+                        "target_path: the directory %s contains the file %s of another"
+                            + " VM; use a new directory",
                         path, occupants.get(0)));
     Inventory inventory = Inventory.read(directory, record, List.of());
     List<String> unsaved = inventory.unsaved();

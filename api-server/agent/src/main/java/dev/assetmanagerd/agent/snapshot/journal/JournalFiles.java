@@ -181,7 +181,7 @@ public final class JournalFiles {
 
   public static StatusRuntimeException noRoom(Path directory) {
     return ApiErrors.resourceExhausted(
-        "files: the disk of " + directory + " leaves no room to finish the snapshot's upload");
+        "files: the disk that holds " + directory + " has no room to finish the snapshot's upload");
   }
 
   /** Replaces an entry. The copy in AGENT_DIR decides, so only that one must be written. */

@@ -52,7 +52,7 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
       throw ApiErrors.dataLoss(
           "id: the store has lost a file of snapshot "
               + ApiErrors.quoted(set.getId())
-              + "; it is durable again when a host that has the bytes has restored them");
+              + "; the snapshot is durable again once a host that still has the file uploads it");
     }
     return set;
   }
@@ -97,7 +97,8 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
                 throw ApiErrors.notFound(
                     "id: snapshot "
                         + ApiErrors.quoted(set.getId())
-                        + " was durable, but has been deleted, or lost in a restore");
+                        + " was durable (fully uploaded), but has since been deleted, or lost"
+                        + " when the cluster was restored from a backup");
               }
               if (same.isEmpty()) {
                 found.stream()

@@ -49,12 +49,14 @@ record DiffRules(VmHistory history, Findings findings) {
     List<String> bases = bases(file);
     if (!named.isEmpty() && !bases.contains(named)) {
       throw rejected(
-          "parent: the diff %s lacks the changes between %s and the VM's last snapshot %s; leave the parent out",
+          "parent: the diff %s lacks the changes between the given parent %s and the VM's"
+              + " last snapshot %s; leave the parent out",
           name, named, parent);
     }
     if (!covers(file, record.getSkippedDiffsOrDefault(name, Diff.getDefaultInstance()))) {
       throw rejected(
-          "files: the diff %s lacks pages that the VMM wrote for an earlier call, which was not accepted; take a full snapshot",
+          "files: the diff %s lacks pages that the VMM wrote for an earlier save, which"
+              + " was not accepted; take a full snapshot",
           name);
     }
     boolean unread = record.getDiffDoubt().equals(DirectoryRecords.UNREAD);

@@ -39,7 +39,8 @@ final class OwnerRules {
         if (!input.isSource(name)
             && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
           throw rejected(
-              "files: the VMM has written %s; name the memory and state files, or name that one in omit to save only the disks",
+              "files: the VMM has written %s; list the memory and state files to save"
+                  + " them, or name this file in omit (--omit) to save only the disks",
               name);
         }
       }
@@ -53,7 +54,9 @@ final class OwnerRules {
     if (file.role() == FileRole.DISK
         && file.sizeBytes() == 0
         && !file.isUnchangedSince(record.getPlacedMap())) {
-      throw rejected("files: the disk %s has 0 bytes; name it in omit to give it up", file.name());
+      throw rejected(
+          "files: the disk %s has 0 bytes; name it in omit (--omit) to save the VM"
+              + " without this disk", file.name());
     }
     long preparedNanos =
         record
@@ -63,7 +66,7 @@ final class OwnerRules {
         && file.isNewTo(record)
         && file.source().modifiedNanos() < preparedNanos) {
       throw rejected(
-          "files: %s is from before the VM was prepared here; take a new snapshot",
+          "files: %s was written before the VM was prepared here; take a new snapshot",
           file.source().name());
     }
   }
@@ -155,7 +158,9 @@ final class OwnerRules {
         && (unusedNewDisk || file.name().equals(SettingsFile.NAME))
         && !input.request().omit().contains(file.name())) {
       throw rejected(
-          "files: %s has lost its content, as after a power cut. Repeat the prepare to write it again, or name it in omit to give it up",
+          "files: %s has lost its content, possibly in a power failure. Repeat the"
+              + " prepare to write it again, or name it in omit (--omit) to save the VM without"
+              + " it",
           file.name());
     }
   }

@@ -53,7 +53,8 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
         && !fits
         && (record.hasPrepared() || input.files().stream().anyMatch(SaveFile::isDiff))) {
       throw rejected(
-          "parent: the VM in this directory does not come from %s, but from %s; leave the parent out, or use a new directory for another VM",
+          "parent: the VM in this directory does not come from the given parent %s, but"
+              + " from %s; leave the parent out, or use a new directory for another VM",
           named, record.getLast().getId());
     }
     return hasRecordedFile && fits;
