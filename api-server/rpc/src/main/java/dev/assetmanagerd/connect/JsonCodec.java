@@ -9,6 +9,8 @@ import io.grpc.Status;
 import io.grpc.StatusException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Reads and writes messages as proto3 JSON. Reads field names in lowerCamelCase and as in the
@@ -16,7 +18,10 @@ import java.util.List;
  * set.
  */
 final class JsonCodec implements MessageCodec {
-  private static final int ESCAPED_UNIT_CHARS = 6;
+  /** A surrogate pair, a lone surrogate, or the start of any other escape. */
+  private static final Pattern ESCAPE =
+      Pattern.compile(
+          "\\\\(u[dD][89abAB]..\\\\u[dD][c-fC-F]..|(?<lone>u[dD][89a-fA-F]\\p{XDigit}{2})|.)");
 
   /**
    * For the copies of the text: the Java string, the reader's buffer, the parser's tree, the
@@ -79,9 +84,10 @@ final class JsonCodec implements MessageCodec {
       throw invalid("the JSON text is not valid UTF-8");
     }
     String json = new String(bytes, StandardCharsets.UTF_8);
+    refuseLoneSurrogates(json);
     // The parser accepts more than JSON, and silently drops unknown names of enum values.
     JsonInspector.inspect(types, json, prototype.getDescriptorForType());
-    refuseLoneSurrogates(json);
+
     Message.Builder message = prototype.newBuilderForType();
     try {
       parser.merge(json, message);
@@ -95,32 +101,17 @@ final class JsonCodec implements MessageCodec {
   /**
    * Refuses escapes of lone surrogates. A Java string can hold them, but UTF-8 cannot, so different
    * strings would become equal when the message is encoded again.
-   *
-   * @param json well-formed JSON
    */
   private static void refuseLoneSurrogates(String json) throws StatusException {
-    int escape = json.indexOf('\\');
-    while (escape >= 0) {
-      int next = escape + 2;
-      if (json.charAt(escape + 1) == 'u') {
-        char unit = unitAt(json, escape);
-        next = escape + ESCAPED_UNIT_CHARS;
-        if (Character.isHighSurrogate(unit)
-            && json.startsWith("\\u", next)
-            && Character.isLowSurrogate(unitAt(json, next))) {
-          next += ESCAPED_UNIT_CHARS;
-        } else if (Character.isSurrogate(unit)) {
-          throw invalid(
-              "malformed JSON: %s stands for half a character"
-                  .formatted(json.substring(escape, next)));
-        }
-      }
-      escape = json.indexOf('\\', next);
+    if (!json.contains("\\u")) {
+      return;
     }
-  }
-
-  private static char unitAt(String json, int escape) {
-    return (char) Integer.parseInt(json, escape + 2, escape + ESCAPED_UNIT_CHARS, 16);
+    Matcher escape = ESCAPE.matcher(json);
+    while (escape.find()) {
+      if (escape.group("lone") != null) {
+        throw invalid("malformed JSON: %s stands for half a character".formatted(escape.group()));
+      }
+    }
   }
 
   /** The paths of the first unknown fields of a text that {@link #decode} has accepted. */
