@@ -201,7 +201,9 @@ final class RaftEngine {
     } catch (RuntimeException e) {
       server.close();
       throw new IOException(
-          "the Raft member cannot start with the data in the directory %s: %s".formatted(directory.raft(), root(e)), e);
+          "the Raft member cannot start with the data in the directory %s: %s"
+              .formatted(directory.raft(), root(e)),
+          e);
     }
   }
 

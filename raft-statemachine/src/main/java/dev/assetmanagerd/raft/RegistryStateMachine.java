@@ -147,9 +147,10 @@ final class RegistryStateMachine extends BaseStateMachine {
             .build();
     // The leader proposes in process only; requests from the Raft port are refused.
     if (!(request.getMessage() instanceof ProposedEntry)) {
-      transaction.setException(new IOException(
-          "log entries from Raft clients are refused; only the leader's own process may"
-              + " propose them"));
+      transaction.setException(
+          new IOException(
+              "log entries from Raft clients are refused; only the leader's own process may"
+                  + " propose them"));
     }
     return transaction;
   }
@@ -175,7 +176,10 @@ final class RegistryStateMachine extends BaseStateMachine {
       throw new StateMachineException(
           division.getMemberId(),
           new IOException(
-              "the Raft log entry was proposed in term " + proposal.term() + ", but appended in term " + term),
+              "the Raft log entry was proposed in term "
+                  + proposal.term()
+                  + ", but appended in term "
+                  + term),
           true);
     }
   }

@@ -144,7 +144,8 @@ final class Snapshotter implements AutoCloseable {
                 PUBLISH_TIMEOUT_MILLIS,
                 1));
     if (!reply.isSuccess()) {
-      throw new IOException("the Raft server refused the request to create a snapshot", reply.getException());
+      throw new IOException(
+          "the Raft server refused the request to create a snapshot", reply.getException());
     }
   }
 

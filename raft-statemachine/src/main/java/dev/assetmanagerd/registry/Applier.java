@@ -102,7 +102,8 @@ final class Applier {
     for (Command command : entry.getCommandsList()) {
       if (!FormatLevels.isKnown(command)) {
         throw new RegistryException(
-            "the Raft log entry holds a command of no known kind; its request id is " + command.getRequestId());
+            "the Raft log entry holds a command of no known kind; its request id is "
+                + command.getRequestId());
       }
       if (FormatLevels.neededBy(command) > level) {
         throw new RegistryException(
@@ -113,7 +114,8 @@ final class Applier {
     Optional<String> unknown = UnknownFields.in(entry);
     if (unknown.isPresent()) {
       throw new RegistryException(
-          "the Raft log entry holds a field or value that this program does not know: " + unknown.get());
+          "the Raft log entry holds a field or value that this program does not know: "
+              + unknown.get());
     }
     return clock.after(entry);
   }

@@ -79,7 +79,8 @@ final class Migrations {
     } catch (RegistryException e) {
       sql.rollback();
       throw new RegistryException(
-          "cannot migrate the database " + file + " to schema version " + BaseSchema.STEPS.size(), e);
+          "cannot migrate the database " + file + " to schema version " + BaseSchema.STEPS.size(),
+          e);
     }
   }
 

@@ -150,8 +150,7 @@ public final class RegistryDatabase implements AutoCloseable {
       }
     }
     throw new RegistryBusyException(
-        "the assets cannot be counted because the registry keeps changing; try again"
-            + " later");
+        "the assets cannot be counted because the registry keeps changing; try again" + " later");
   }
 
   /**

@@ -178,8 +178,9 @@ public final class HostAgent {
             if (assets.secrets.mayGoToPeer(request.getAssetId(), request.getChecksum())) {
               streams.serve(request, (ServerCallStreamObserver<ReadCachedBlobChunk>) response);
             } else {
-              response.onError(ApiErrors.notFound(
-                  "this host does not share the requested file with other hosts"));
+              response.onError(
+                  ApiErrors.notFound(
+                      "this host does not share the requested file with other hosts"));
             }
           }
         });

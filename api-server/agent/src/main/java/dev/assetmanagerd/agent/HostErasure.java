@@ -78,7 +78,8 @@ record HostErasure(
           .anyMatch(entry -> descends(entry, erasure))) {
         throw new IOException(
             "the erasure cannot finish yet, because a pending save may belong to the"
-                + " erased VM " + erasure.getName());
+                + " erased VM "
+                + erasure.getName());
       }
     }
   }

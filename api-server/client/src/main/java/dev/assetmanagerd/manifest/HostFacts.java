@@ -116,7 +116,10 @@ public record HostFacts(Map<String, String> values) {
     }
     if (byMonitor.isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "set " + ApiErrors.quoted(setId) + " does not fit this host: " + String.join("; ", reasons));
+          "set "
+              + ApiErrors.quoted(setId)
+              + " does not fit this host: "
+              + String.join("; ", reasons));
     }
     return List.copyOf(byMonitor.values());
   }

@@ -44,7 +44,9 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
     if (manifest == null) {
       if (!Manifests.checksum(json).equals(set.getChecksum())) {
         throw ApiErrors.dataLoss(
-            "set " + set.getId() + ": its manifest is damaged, and does not match the set's checksum");
+            "set "
+                + set.getId()
+                + ": its manifest is damaged, and does not match the set's checksum");
       }
       manifest = Manifests.read(json.toStringUtf8());
       VERIFIED.put(set.getChecksum(), manifest);

@@ -86,6 +86,8 @@ final class Compressor {
       // The message below says more than the library's.
     }
     throw new BadChunkException(
-        "the chunk's data must be a zstd frame of the " + length + " bytes that its runs (byte ranges) need");
+        "the chunk's data must be a zstd frame of the "
+            + length
+            + " bytes that its runs (byte ranges) need");
   }
 }

@@ -55,8 +55,7 @@ public record LayeredPack(
           || generations.stream().anyMatch(one -> one.members() < 1 || one.members() > depth + 1)
           || (listBytes > 0 && stack.members() != depth + 1)) {
         throw new BadPackException(
-            "the pack's header or trailer is invalid, or describes a file larger than 1"
-                + " TiB");
+            "the pack's header or trailer is invalid, or describes a file larger than 1" + " TiB");
       }
       return Optional.of(
           new LayeredPack(

@@ -92,7 +92,8 @@ public final class Layers {
     int depth = layered.map(LayeredPack::depth).orElse(top.getBaseChecksum().isEmpty() ? 0 : 1);
     if (depth != members.size() - 1) {
       throw new BadPackException(
-          "the pack builds on %d members (base or layer files), but %d were given".formatted(depth, members.size() - 1));
+          "the pack builds on %d members (base or layer files), but %d were given"
+              .formatted(depth, members.size() - 1));
     }
     boolean packed = layered.map(pack -> !pack.stack().plainBase()).orElse(top.getBasePacked());
     Layers file =

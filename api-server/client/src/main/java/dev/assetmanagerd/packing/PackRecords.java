@@ -55,8 +55,7 @@ final class PackRecords {
       int at = page * PAGE;
       if (!Arrays.equals(scratch, at, at + PAGE, segment, at, at + PAGE)) {
         throw new IOException(
-            "a newly compressed record of the pack does not decompress to the original"
-                + " bytes");
+            "a newly compressed record of the pack does not decompress to the original" + " bytes");
       }
     }
     return stored;
@@ -112,7 +111,8 @@ final class PackRecords {
     int size = head.getInt(HEAD_BYTES - Integer.BYTES);
     if (size < 0 || size > length) {
       throw new BadPackException(
-          "a record of the pack declares %d bytes of data, but its pages hold %d bytes".formatted(size, length));
+          "a record of the pack declares %d bytes of data, but its pages hold %d bytes"
+              .formatted(size, length));
     }
     return HEAD_BYTES + size;
   }

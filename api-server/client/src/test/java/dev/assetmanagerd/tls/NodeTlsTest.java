@@ -119,7 +119,8 @@ class NodeTlsTest {
       server.start().join();
       ManagedChannel channel = channel("127.0.0.1", server.activeLocalPort(), tls.toNodes());
       assertThatThrownBy(() -> ask(channel))
-          .hasStackTraceContaining("the certificate of CN=client has none of the names that are allowed for nodes");
+          .hasStackTraceContaining(
+              "the certificate of CN=client has none of the names that are allowed for nodes");
       channel.shutdownNow();
     }
   }

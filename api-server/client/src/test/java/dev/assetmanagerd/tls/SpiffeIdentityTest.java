@@ -115,7 +115,8 @@ class SpiffeIdentityTest {
       agent.issue("spiffe://example", HOUR);
       awaitProblem(identity, "the SPIFFE agent sent an invalid SVID: ");
       agent.send(X509SVID.newBuilder().setX509Svid(ByteString.copyFromUtf8("x")).build());
-      awaitProblem(identity, "the SPIFFE agent sent an invalid SVID: Certificate could not be parsed");
+      awaitProblem(
+          identity, "the SPIFFE agent sent an invalid SVID: Certificate could not be parsed");
       assertThat(identity.current()).isSameAs(before);
       awaitCertificate(identity, agent.issue(ID, HOUR));
     }

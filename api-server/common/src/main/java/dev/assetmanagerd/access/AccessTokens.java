@@ -64,7 +64,8 @@ public record AccessTokens(List<Entry> entries) {
         || !isName(parts.get(0))
         || !SHA256.matcher(parts.get(1)).matches()) {
       throw new IllegalArgumentException(
-          "line %d of the token file must have the form NAME SHA-256 ROLE[+ROLE...] [EXPIRY-TIME]".formatted(number));
+          "line %d of the token file must have the form NAME SHA-256 ROLE[+ROLE...] [EXPIRY-TIME]"
+              .formatted(number));
     }
     try {
       return new Entry(

@@ -39,7 +39,9 @@ record NamePattern(String text) {
     }
     if (!SYNTAX.matcher(text).matches()) {
       throw new IllegalArgumentException(
-          "\"" + text + "\" is not the name of a caller; use a name such as a URI, a DNS name or"
+          "\""
+              + text
+              + "\" is not the name of a caller; use a name such as a URI, a DNS name or"
               + " CN=NAME");
     }
   }

@@ -98,8 +98,7 @@ public record AgentConfig(
         values.byDefault(AgentOptions.HOST_ID, OptionTypes.NAME.parse(hostName()));
       } catch (IOException | IllegalArgumentException e) {
         values.refuse(
-            "%s is not set, and the host's name cannot be used instead, because it is not"
-                + " %s",
+            "%s is not set, and the host's name cannot be used instead, because it is not" + " %s",
             AgentOptions.HOST_ID, OptionTypes.NAME.rule());
       }
     }

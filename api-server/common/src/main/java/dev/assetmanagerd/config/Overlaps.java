@@ -28,7 +28,9 @@ final class Overlaps {
         ports,
         (a, b) -> {
           if (a.value().equals(b.value())) {
-            values.refuse("%s and %s are both %d, but must be different ports", a.name(), b.name(), a.value());
+            values.refuse(
+                "%s and %s are both %d, but must be different ports",
+                a.name(), b.name(), a.value());
           }
         });
   }

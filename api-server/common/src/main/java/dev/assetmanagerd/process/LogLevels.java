@@ -85,7 +85,9 @@ public final class LogLevels implements AutoCloseable {
     } else {
       if (changes.size() == MAX_CHANGES) {
         throw new IllegalArgumentException(
-            "there are " + MAX_CHANGES + " temporary log levels already, which is the limit; reset one first");
+            "there are "
+                + MAX_CHANGES
+                + " temporary log levels already, which is the limit; reset one first");
       }
       changes.put(
           name, new Held(level.toUpperCase(Locale.ROOT), nanoClock.getAsLong() + time.toNanos()));

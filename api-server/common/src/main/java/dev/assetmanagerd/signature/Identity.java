@@ -34,7 +34,8 @@ record Identity(String text, Pattern regex) {
     // With one star in a part, a long identity in a forged certificate cannot make matching slow.
     if (TWO_STARS_IN_A_PART.matcher(pattern).find()) {
       throw new IllegalArgumentException(
-          "\"%s\" has a second \"*\" before the next \"/\" or \"@\"; only one wildcard is allowed in each part of a pattern".formatted(pattern));
+          "\"%s\" has a second \"*\" before the next \"/\" or \"@\"; only one wildcard is allowed in each part of a pattern"
+              .formatted(pattern));
     }
     return new Identity(
         pattern,

@@ -115,8 +115,7 @@ public final class GuestInit {
             + ShellText.prepending("image_variables", "usual_variables", variables);
     if (settings.indexOf(0) >= 0) {
       throw new BadImageException(
-          "the image's command or variables contain a zero byte (NUL), which is not"
-              + " allowed");
+          "the image's command or variables contain a zero byte (NUL), which is not" + " allowed");
     }
     return settings;
   }

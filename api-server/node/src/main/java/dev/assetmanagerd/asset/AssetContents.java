@@ -62,7 +62,9 @@ public final class AssetContents {
 
   private static StatusRuntimeException slow(Asset asset) {
     return ApiErrors.unchanged(
-        "asset " + ApiErrors.quoted(asset.getId()) + ": reading the start of its file to detect the content timed out; try again");
+        "asset "
+            + ApiErrors.quoted(asset.getId())
+            + ": reading the start of its file to detect the content timed out; try again");
   }
 
   private ImageContent read(Asset asset) throws IOException {

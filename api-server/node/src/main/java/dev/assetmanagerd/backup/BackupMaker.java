@@ -226,7 +226,8 @@ final class BackupMaker {
       if (!found.stateHash().equals(made.getStateHash())) {
         throw new BadBackupException(
             "the new backup failed verification: its registry has the unexpected state"
-                + " hash " + found.stateHash());
+                + " hash "
+                + found.stateHash());
       }
       return registry.complete(made);
     } catch (IOException | RuntimeException e) {

@@ -90,7 +90,9 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     boolean ours = file.digest().isLocation(location);
     if (taken && !ours) {
       throw new IOException(
-          "the store that the cluster is moving to already has another file at " + location + "; remove it there");
+          "the store that the cluster is moving to already has another file at "
+              + location
+              + "; remove it there");
     }
     // The index first: whoever continues an interrupted move looks only for the blob.
     if (file.index().isPresent()) {

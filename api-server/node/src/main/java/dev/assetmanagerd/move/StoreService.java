@@ -76,7 +76,8 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     if (stores.next.isEmpty() || (!state.hasRunning() && !unfit.isEmpty())) {
       throw ApiErrors.failedPrecondition(
           "every member must have the destination store configured in its"
-              + " NEXT_STORE_FILE: " + String.join("; ", unfit));
+              + " NEXT_STORE_FILE: "
+              + String.join("; ", unfit));
     }
     Store target = stores.next.get();
     String id = state.hasRunning() ? state.getMoveId() : UUID.randomUUID().toString();
@@ -86,7 +87,9 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
       target.mark(id, nodeId);
       if (stores.configured.isTargetOf(id)) {
         throw ApiErrors.failedPrecondition(
-            "NEXT_STORE_FILE: " + target.name() + " is the present store under another name; a move needs a different store");
+            "NEXT_STORE_FILE: "
+                + target.name()
+                + " is the present store under another name; a move needs a different store");
       }
     }
     propose(

@@ -82,8 +82,7 @@ final class CredentialHelper {
       }
       // An answer fits into the pipe.
       if (!helper.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        throw new IOException(
-            "the credential helper did not end within " + TIMEOUT_SECONDS + " s");
+        throw new IOException("the credential helper did not end within " + TIMEOUT_SECONDS + " s");
       }
       if (helper.exitValue() != 0) {
         throw new IOException("exit code " + helper.exitValue());

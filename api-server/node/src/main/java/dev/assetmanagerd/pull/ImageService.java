@@ -311,7 +311,8 @@ public record ImageService(
                         .orElseThrow(
                             () ->
                                 ApiErrors.notFound(
-                                    "key: there is no image pull with the key " + ApiErrors.quoted(asked.getKey())))));
+                                    "key: there is no image pull with the key "
+                                        + ApiErrors.quoted(asked.getKey())))));
   }
 
   @Override

@@ -128,7 +128,9 @@ final class SetDraft implements AutoCloseable {
         node.files().suspect(member);
         throw ErrorReason.BASE_UNREADABLE.addTo(
             ApiErrors.failedPrecondition(
-                "manifest: the store has lost the bytes of the set's member \"" + member.getId() + '"'),
+                "manifest: the store has lost the bytes of the set's member \""
+                    + member.getId()
+                    + '"'),
             member.getId());
       }
     }

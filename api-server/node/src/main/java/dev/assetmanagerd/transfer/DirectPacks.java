@@ -48,7 +48,8 @@ public record DirectPacks(Supplier<Optional<DirectUploads>> store) {
         || !Sha256.isUniqueLocation(pack.getLocation())) {
       throw ApiErrors.failedPrecondition(
           "asset_id: a direct download from the store is not possible; ask a node for the"
-              + " bytes of asset " + ApiErrors.quoted(pack.getId()));
+              + " bytes of asset "
+              + ApiErrors.quoted(pack.getId()));
     }
     return message(bucket.get().signGet(pack.getLocation(), VALIDITY));
   }

@@ -189,7 +189,9 @@ final class Downloads {
           PackedChunk chunk = packer.next(verifies ? digests : ByteSink.NONE);
           if (chunk == null) {
             throw ApiErrors.dataLoss(
-                "asset " + asset.getId() + ": the stored file has fewer bytes than were registered");
+                "asset "
+                    + asset.getId()
+                    + ": the stored file has fewer bytes than were registered");
           }
           if (verifies && packer.position() == end) {
             verify(asset, sparse, digests.finish()); // before the last chunk leaves

@@ -44,7 +44,9 @@ public record ErasureService(RegistryAccess registry, AssetSettings settings, Fl
                       .orElseThrow(
                           () ->
                               ApiErrors.notFound(
-                                  "name: there is no record that a VM " + ApiErrors.quoted(name) + " was erased"));
+                                  "name: there is no record that a VM "
+                                      + ApiErrors.quoted(name)
+                                      + " was erased"));
               left.setBlobsLeft(
                       (int)
                           found.getLocationsList().stream()

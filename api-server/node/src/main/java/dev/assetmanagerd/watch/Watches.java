@@ -127,7 +127,9 @@ public final class Watches implements WatchServiceGrpc.AsyncService, AutoCloseab
     }
     if (watchers.size() >= WATCHERS_MAX) {
       throw ApiErrors.resourceExhausted(
-          "this node has " + WATCHERS_MAX + " watchers already, which is the limit; try another node");
+          "this node has "
+              + WATCHERS_MAX
+              + " watchers already, which is the limit; try another node");
     }
     Watcher watcher = new Watcher(stream, filter, after, offset, nanoClock.getAsLong());
     watchers.add(watcher);

@@ -94,7 +94,7 @@ final class LargeVmCases {
   }
 
   static int rounds(int mib) {
-    return mib <= SMALL_MIB ? 5 : 1;
+    return mib <= SMALL_MIB ? 9 : 1;
   }
 
   /**

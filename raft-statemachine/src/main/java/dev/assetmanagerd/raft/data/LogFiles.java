@@ -108,7 +108,8 @@ final class LogFiles {
       read(segment, newest);
       if (!segment.open() && last != segment.last()) {
         throw new DamagedException(
-            "the Raft log file %s ends with entry %d instead of %d".formatted(segment.path(), last, segment.last()));
+            "the Raft log file %s ends with entry %d instead of %d"
+                .formatted(segment.path(), last, segment.last()));
       }
       if (segment.open()) {
         // Ratis assumes that entries that it can read are synced, and acknowledges them.
@@ -177,7 +178,8 @@ final class LogFiles {
       boolean mayBeTorn = newest && segment.open() && last >= applied;
       if (!mayBeTorn || !TornTail.cutOff(segment.path(), end)) {
         throw new DamagedException(
-            "the Raft log file %s cannot be read after entry %d: %s".formatted(segment.path(), last, e.getMessage()),
+            "the Raft log file %s cannot be read after entry %d: %s"
+                .formatted(segment.path(), last, e.getMessage()),
             e);
       }
       LOG.warn(

@@ -114,8 +114,7 @@ public final class RestoredDirectory {
       throws IOException {
     if (lineage.isEmpty()) {
       throw new IllegalArgumentException(
-          "a restored cluster needs a new lineage (cluster history id), but none was"
-              + " given");
+          "a restored cluster needs a new lineage (cluster history id), but none was" + " given");
     }
     LogPosition position = RegistryDatabase.positionOf(registry);
     if (position.index() < 0) {

@@ -179,7 +179,8 @@ final class AppendsInTurn {
       } catch (TimeoutException e) {
         throw new IOException(
             "a Raft snapshot cannot be installed while entries are written to the log,"
-                + " and those writes did not finish in time", e);
+                + " and those writes did not finish in time",
+            e);
       } catch (InterruptedException e) {
         throw Await.interrupted("for entries to be written", e);
       }

@@ -263,9 +263,12 @@ public final class BackupHandler {
   private Backup required(String id) {
     return rows.find(id)
         .orElseThrow(
-            () -> new RegistryException(
-                "backup " + id + " has disappeared from the registry while a command was being applied to"
-                    + " it"));
+            () ->
+                new RegistryException(
+                    "backup "
+                        + id
+                        + " has disappeared from the registry while a command was being applied to"
+                        + " it"));
   }
 
   private static Outcome begun(Backup backup) {

@@ -26,7 +26,8 @@ public record ClockState(long millis, long term, long reading) {
     long entryReading = entry.getClockReadingMillis();
     if (entryTerm < 1 || entryReading < 0) {
       throw new RegistryException(
-          "the Raft log entry has an invalid clock reading (%d ms) or term (%d)".formatted(entryReading, entryTerm));
+          "the Raft log entry has an invalid clock reading (%d ms) or term (%d)"
+              .formatted(entryReading, entryTerm));
     }
     if (entryTerm < term || (entryTerm == term && entryReading <= reading)) {
       return this;
@@ -37,7 +38,8 @@ public record ClockState(long millis, long term, long reading) {
     long move = entryReading - reading;
     if (move > Long.MAX_VALUE - millis) {
       throw new RegistryException(
-          "the Raft log entry would overflow the cluster clock, now %d ms, by adding %d ms".formatted(millis, move));
+          "the Raft log entry would overflow the cluster clock, now %d ms, by adding %d ms"
+              .formatted(millis, move));
     }
     return new ClockState(millis + move, term, entryReading);
   }

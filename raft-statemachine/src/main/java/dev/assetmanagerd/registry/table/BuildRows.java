@@ -220,8 +220,11 @@ public final class BuildRows {
   }
 
   private Build existing(String key) {
-    return find(key).orElseThrow(() -> new RegistryException(
-        "the build " + key + " is unexpectedly missing from the registry"));
+    return find(key)
+        .orElseThrow(
+            () ->
+                new RegistryException(
+                    "the build " + key + " is unexpectedly missing from the registry"));
   }
 
   private void insertLabels(String buildKey, int role, Map<String, String> labels) {

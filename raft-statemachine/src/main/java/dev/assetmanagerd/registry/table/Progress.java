@@ -23,9 +23,11 @@ public record Progress(LogPosition applied, ClockState clock) {
                 new Progress(
                     new LogPosition(row.integer(1), row.integer(2)),
                     new ClockState(row.integer(3), row.integer(4), row.integer(5))))
-        .orElseThrow(() -> new RegistryException(
-            "the registry database has no record of the last Raft log entry that was"
-                + " applied"));
+        .orElseThrow(
+            () ->
+                new RegistryException(
+                    "the registry database has no record of the last Raft log entry that was"
+                        + " applied"));
   }
 
   /** The cluster clock in milliseconds. */

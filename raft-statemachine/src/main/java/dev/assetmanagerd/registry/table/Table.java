@@ -21,7 +21,9 @@ public record Table(
   public Table {
     if (!hashQuery.startsWith("SELECT ")) {
       throw new IllegalArgumentException(
-          "the definition of the table " + name + " needs a SELECT statement as its hashQuery, which reads the rows that replicas"
+          "the definition of the table "
+              + name
+              + " needs a SELECT statement as its hashQuery, which reads the rows that replicas"
               + " hash to compare their state");
     }
   }

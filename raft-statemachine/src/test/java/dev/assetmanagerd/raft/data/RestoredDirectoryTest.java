@@ -105,7 +105,8 @@ class RestoredDirectoryTest {
       DataDirectory second = restored.openDirectory("n1");
       assertThatThrownBy(() -> second.requireWhole(Set.of("n1")))
           .isInstanceOf(IOException.class)
-          .hasMessageContaining("this node is bootstrapping its cluster with the members [n1, n2, n3]")
+          .hasMessageContaining(
+              "this node is bootstrapping its cluster with the members [n1, n2, n3]")
           .hasMessageContaining("names [n1]");
       second.requireWhole(members);
       assertThat(second.founders()).isEmpty();

@@ -40,7 +40,9 @@ public final class LocationSyntax {
   public static String requirePlainName(String name) {
     if (!PLAIN_NAME.matcher(name).matches()) {
       throw new IllegalArgumentException(
-          "\"" + name + "\" is not a plain name: use up to 255 letters, digits, '.', '_' and '-',"
+          "\""
+              + name
+              + "\" is not a plain name: use up to 255 letters, digits, '.', '_' and '-',"
               + " starting with a letter or digit");
     }
     return name;

@@ -2,10 +2,12 @@ package dev.assetmanagerd.storage.file;
 
 import com.sun.jna.LastErrorException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 
 /** The operating system's memory of files that were read. Thread-safe; blocks for I/O. */
 public final class PageCache {
+  private static final int WILLNEED = 3;
   private static final int DONTNEED = 4;
   private static final int PROT_READ = 1;
   private static final int MAP_SHARED = 1;
@@ -19,6 +21,19 @@ public final class PageCache {
    * @return false if the platform cannot do that, or there is no such file
    */
   public static boolean drop(Path file) {
+    return advise(
+        file, List.of(new SparseFiles.Data(0, 0)), DONTNEED); // no length means "to the end"
+  }
+
+  /**
+   * Starts to read scattered ranges all at once. One by one, each would wait for the disk, and the
+   * kernel would read ahead into the gaps.
+   */
+  public static void prefetch(Path file, List<SparseFiles.Data> ranges) {
+    var unused = advise(file, ranges, WILLNEED);
+  }
+
+  private static boolean advise(Path file, List<SparseFiles.Data> ranges, int advice) {
     LibC libC = LibC.INSTANCE;
     if (libC == null) {
       return false;
@@ -26,7 +41,12 @@ public final class PageCache {
     int fd = -1;
     try {
       fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
-      return libC.posix_fadvise(fd, 0, 0, DONTNEED) == 0;
+      for (SparseFiles.Data range : ranges) {
+        if (libC.posix_fadvise(fd, range.start(), range.bytes(), advice) != 0) {
+          return false;
+        }
+      }
+      return true;
     } catch (LastErrorException e) {
       return false;
     } finally {

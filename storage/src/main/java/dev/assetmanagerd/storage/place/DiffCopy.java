@@ -2,9 +2,11 @@ package dev.assetmanagerd.storage.place;
 
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -90,6 +92,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     if (earlier.isPresent()) {
       sources.put(earlier.get().path(), earlier.get().partsOutside(ranges));
     }
+    PageCache.prefetch(path, ranges);
     SparseCrc copied = new SparseCrc();
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
@@ -156,10 +159,17 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
       while (!cursors.isEmpty()) {
         Cursor one = cursors.remove();
         Cursor.advance(one.source(), one.rest()).ifPresent(cursors::add);
-        FileChannel in = one.source().position(one.part().offset());
+        long offset = one.part().offset();
         for (long left = one.part().end() - one.part().start(); left > 0; ) {
-          int length = (int) Math.min(buffer.remaining(), left);
-          Diffs.fill(in, buffer.slice(buffer.position(), length));
+          int length =
+              one.source()
+                  .read(
+                      buffer.slice(buffer.position(), (int) Math.min(buffer.remaining(), left)),
+                      offset);
+          if (length < 0) {
+            throw new EOFException("a file has shrunk while it was read");
+          }
+          offset += length;
           left -= length;
           if (!buffer.position(buffer.position() + length).hasRemaining()) {
             output.take(buffer.flip(), at);

@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.place;
 import dev.assetmanagerd.storage.file.Buffers;
 import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.Ranges;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -10,7 +11,6 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
-import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -64,14 +64,6 @@ public final class Diffs {
     return left;
   }
 
-  static void fill(ReadableByteChannel in, ByteBuffer buffer) throws IOException {
-    while (buffer.hasRemaining()) {
-      if (in.read(buffer) < 0) {
-        throw new EOFException("a file has shrunk while it was read");
-      }
-    }
-  }
-
   /** Returns the parts of some ranges that lie outside of others. */
   public static List<Data> without(List<Data> ranges, List<Data> others) {
     List<Data> left = new Ranges();
@@ -89,8 +81,13 @@ public final class Diffs {
     return left;
   }
 
-  /** Copies ranges into holes of the target, except blocks of zeros. */
-  static void copy(Path source, List<Data> ranges, Path target, long sizeBytes) throws IOException {
+  /**
+   * Copies ranges into holes of the target, except blocks of zeros. Returns the {@link SparseCrc}
+   * of the copy.
+   */
+  static int copy(Path source, List<Data> ranges, Path target, long sizeBytes) throws IOException {
+    SparseCrc crc = new SparseCrc();
+    long summed = 0;
     try (SparseReader in = SparseReader.open(source, 0);
         RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
         EarlyFlush flush = new EarlyFlush(target)) {
@@ -106,12 +103,18 @@ public final class Diffs {
           if (count < 0) {
             throw new EOFException(source + " is shorter than " + range.end() + " bytes");
           }
-          SparseFiles.write(out.getChannel(), buffer.flip(), at);
+          crc.writeZeros(at - summed);
+          crc.write(buffer.flip().duplicate());
+          SparseFiles.write(out.getChannel(), buffer, at);
           flush.wrote(at, count);
           at += count;
+          summed = at;
         }
       }
       Buffers.giveBack(buffer);
     }
+    crc.writeZeros(Math.max(0, sizeBytes - summed)); // the caller notices if the file has grown
+
+    return crc.finish();
   }
 }

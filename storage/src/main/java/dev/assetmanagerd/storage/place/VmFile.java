@@ -2,7 +2,6 @@ package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.Extents;
@@ -27,7 +26,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -194,26 +192,14 @@ public final class VmFile {
   public int copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     try {
-      Diffs.copy(held.path(), data(), target, sizeBytes());
-    } catch (EOFException e) {
-      throw changed();
-    }
-    return requireSameCrc(() -> SparseCrc.of(target));
-  }
-
-  /** Compares a copy, because writes through a mapping may leave the times as they are. */
-  private int requireSameCrc(Callable<Integer> ofCopy) throws IOException {
-    // The VM is paused meanwhile, so its core can take half of the work.
-    FutureTask<Integer> copied = new FutureTask<>(ofCopy);
-    Threads.start("snapshot-compare", copied);
-    try {
-      int crc = crc();
-      if (crc != Await.result(copied, Await.FOREVER, Await::asIo)) {
+      int copied = Diffs.copy(held.path(), data(), target, sizeBytes());
+      // Writes through a mapping may leave the file's times unchanged, so it is read again.
+      if (crc() != copied) {
         throw changed();
       }
-      return crc;
-    } finally {
-      copied.cancel(true);
+      return copied;
+    } catch (EOFException e) {
+      throw changed();
     }
   }
 

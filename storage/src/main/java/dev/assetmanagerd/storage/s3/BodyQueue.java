@@ -46,7 +46,8 @@ final class BodyQueue implements Subscriber<ByteBuffer> {
       throw new IOException("no bytes arrived for " + timeout.toMillis() + " ms");
     }
     if (signal.failure() != null) {
-      throw new IOException("the S3 response body was interrupted: " + signal.failure(), signal.failure());
+      throw new IOException(
+          "the S3 response body was interrupted: " + signal.failure(), signal.failure());
     }
     Subscription source = subscription.get();
     if (signal.piece() != null && source != null) {

@@ -118,8 +118,10 @@ final class S3Calls {
           answer,
           limit,
           cause -> cause instanceof InterruptedException ? Await.asIo(cause) : failed.apply(cause),
-          () -> failed.apply(new TimeoutException(
-              "the S3 store gave no answer in " + limit.toMillis() + " ms")));
+          () ->
+              failed.apply(
+                  new TimeoutException(
+                      "the S3 store gave no answer in " + limit.toMillis() + " ms")));
     } catch (IOException e) {
       if (!answer.cancel(true) && !answer.isCompletedExceptionally()) {
         discard.accept(answer.join());

@@ -210,7 +210,10 @@ final class S3DirectUploads implements DirectUploads {
       digest.requireLocation(location);
       if (!stat.digest().orElse(digest).equals(digest)) {
         throw new IOException(
-            "the client has stored bytes of digest " + stat.digest().get() + ", instead of the expected " + digest);
+            "the client has stored bytes of digest "
+                + stat.digest().get()
+                + ", instead of the expected "
+                + digest);
       }
       String target = keys.key(location);
       if (objects

@@ -70,7 +70,9 @@ public record Snapshots(
                         "id: this agent has accepted no snapshot " + ApiErrors.quoted(id)));
     if (!uploads.discard(entry)) {
       throw ApiErrors.failedPrecondition(
-          "id: snapshot " + ApiErrors.quoted(id) + " is durable (already uploaded), so it cannot be discarded; delete the snapshot"
+          "id: snapshot "
+              + ApiErrors.quoted(id)
+              + " is durable (already uploaded), so it cannot be discarded; delete the snapshot"
               + " or its VM instead");
     }
     return DiscardSnapshotResponse.getDefaultInstance();
@@ -114,7 +116,8 @@ public record Snapshots(
           any |= journal.update(entry, released -> released.setLeaseReleased(true));
         } catch (IOException e) {
           throw ApiErrors.unavailable(
-              "this agent cannot record the release of the snapshot's lease: " + FileText.describe(e));
+              "this agent cannot record the release of the snapshot's lease: "
+                  + FileText.describe(e));
         }
       }
     }

@@ -157,7 +157,8 @@ final class VmPlacement {
       throw VmDirectory.refused("target_path", e);
     } catch (IOException e) {
       throw ApiErrors.unavailable(
-          "target_path: cannot remove the files left by the VM's previous run: " + FileText.describe(e));
+          "target_path: cannot remove the files left by the VM's previous run: "
+              + FileText.describe(e));
     }
   }
 

@@ -74,7 +74,9 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
     }
     if (vm.getOwner().getReleasing() && claim.filter(Ownership::isHeld).isEmpty()) {
       throw ApiErrors.unchanged(
-          "name: the release of the VM by " + VmText.owner(vm.getOwner()) + " is under way; call again");
+          "name: the release of the VM by "
+              + VmText.owner(vm.getOwner())
+              + " is under way; call again");
     }
     if (!vm.hasOwner() || claim.filter(own -> !ownership.isInDoubt(own)).isPresent()) {
       return response;

@@ -192,8 +192,7 @@ public final class ChannelCommands {
   @Command(
       name = "rollback",
       description =
-          "Undoes the last move of a channel. Each further rollback undoes one earlier"
-              + " move.")
+          "Undoes the last move of a channel. Each further rollback undoes one earlier" + " move.")
   static final class RollbackCommand extends ChangeCommand {
     @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
     private String name = "";

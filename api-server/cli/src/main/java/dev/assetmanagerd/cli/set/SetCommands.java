@@ -73,8 +73,9 @@ public final class SetCommands {
       description =
           "Creates a set from existing assets, or by combining the variants of other sets.")
   static final class CreateCommand extends NewSetCommand {
-    @Parameters(paramLabel = "NAME=ID|CHANNEL", description =
-        "A file name in the set, and the asset that provides the file's content.")
+    @Parameters(
+        paramLabel = "NAME=ID|CHANNEL",
+        description = "A file name in the set, and the asset that provides the file's content.")
     private List<String> members = new ArrayList<>();
 
     @Option(

@@ -157,7 +157,8 @@ public final class ClusterLeave {
       }
     }
     throw new IOException(
-        "node %s is still a member, because all attempts to remove it failed: %s".formatted(nodeId, String.join("; ", failures)));
+        "node %s is still a member, because all attempts to remove it failed: %s"
+            .formatted(nodeId, String.join("; ", failures)));
   }
 
   private static boolean voter(Member member) {

@@ -51,7 +51,8 @@ interface FoundingRule {
     }
     if (!answer.getNodeId().equals(id)) {
       throw new RefusedException(
-          "the address of node %s in CLUSTER_PEERS belongs to a different node, %s".formatted(id, answer.getNodeId()));
+          "the address of node %s in CLUSTER_PEERS belongs to a different node, %s"
+              .formatted(id, answer.getNodeId()));
     }
   }
 }

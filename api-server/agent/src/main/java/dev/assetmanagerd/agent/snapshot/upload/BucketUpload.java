@@ -172,7 +172,9 @@ final class BucketUpload implements AutoCloseable {
 
   static IOException damaged(String name) {
     return new IOException(
-        "the pack (compressed copy) of the file " + name + " is damaged; the agent will write it again");
+        "the pack (compressed copy) of the file "
+            + name
+            + " is damaged; the agent will write it again");
   }
 
   /** Ends the transfers that a failure has left running. */

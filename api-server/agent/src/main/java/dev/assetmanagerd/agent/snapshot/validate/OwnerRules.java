@@ -56,7 +56,8 @@ final class OwnerRules {
         && !file.isUnchangedSince(record.getPlacedMap())) {
       throw rejected(
           "files: the disk %s has 0 bytes; name it in omit (--omit) to save the VM"
-              + " without this disk", file.name());
+              + " without this disk",
+          file.name());
     }
     long preparedNanos =
         record
