@@ -253,7 +253,22 @@ class LayersInTheClusterTest extends VmFixture {
 
     assertThat(get(host, "sized").get("storedBytes").getAsInt())
         .isBetween(memory.length, memory.length + MIB);
-    assertThat(count("HEAD", layers("sized"))).as("requests for old layers").isEqualTo(PIECES);
+  }
+
+  @Test
+  void layersAddOneRequestEachToASave() throws Exception {
+    savedTwice("counted");
+
+    String memoryChecksum = memoryOf("counted").getChecksum();
+    List<String> older = layers("counted");
+    assertThat(requests())
+        .filteredOn(request -> older.stream().anyMatch(request.path()::contains))
+        .hasSameSizeAs(older)
+        .allMatch(request -> request.method().equals("HEAD"));
+    assertThat(requests())
+        .filteredOn(request -> request.path().contains(memoryChecksum))
+        .extracting(ProxiedRequest::method)
+        .containsExactly("PUT", "HEAD");
   }
 
   @Test
