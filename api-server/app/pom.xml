@@ -46,6 +46,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
+          <!-- Starts the simulation early, so that the other tests run beside it. -->
+          <runOrder>reversealphabetical</runOrder>
           <environmentVariables>
             <!-- Tables then look as in a terminal. -->
             <COLUMNS>80</COLUMNS>

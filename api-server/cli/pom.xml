@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: cli</name>
   <description>The commands that call a cluster</description>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

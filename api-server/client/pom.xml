@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: client</name>
   <description>Calls a cluster, and knows the formats of sets, packs and certificates</description>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: host</name>
   <description>What nodes and agents do for their own machine: fetching and placing files</description>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

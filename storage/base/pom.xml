@@ -13,6 +13,10 @@
   <name>assetmanagerd :: storage :: base</name>
   <description>Threads, waiting, back-off and durable files, for the stores and the state machine alike</description>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>org.slf4j</groupId>

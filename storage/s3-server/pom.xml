@@ -34,6 +34,10 @@
     </dependencies>
   </dependencyManagement>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
