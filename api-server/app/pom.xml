@@ -73,8 +73,11 @@
                 <echo file="${project.build.directory}/version.properties" message="build.version=${printed}"/>
                 <echo file="${project.build.outputDirectory}/dev/assetmanagerd/process/version" message="${printed}"/>
                 <!-- The launcher would take jars of other versions, too. -->
-                <delete dir="${program}" quiet="true" includes="assetmanagerd-*.jar,lib/assetmanagerd-*.jar"
-                        excludes="**/*-${project.version}.jar"/>
+                <pathconvert refid="maven.runtime.classpath" property="current.libraries" pathsep=",">
+                  <regexpmapper from="[^/]+$" to="lib/\0"/>
+                </pathconvert>
+                <delete dir="${program}" quiet="true" includes="assetmanagerd-*.jar,lib/*.jar"
+                        excludes="**/assetmanagerd-*-${project.version}.jar,${current.libraries}"/>
               </target>
             </configuration>
           </execution>
