@@ -125,7 +125,7 @@ public final class LayerWriter {
             (covered, update) -> covered);
     if (!merged.file().digest().equals(table.digest())) {
       throw new BadPackException(
-          "the pages of the merged layer do not match the digest of the saved file");
+          "merging the incremental saves of a file gave the wrong checksum, so the result is not used");
     }
     return merged;
   }

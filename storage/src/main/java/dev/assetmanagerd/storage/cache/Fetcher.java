@@ -62,7 +62,7 @@ final class Fetcher {
       right = verifier.verify(there.get(), flight.sparseDigest, bytes -> {}) == Recheck.RIGHT;
       return right ? there : Optional.empty();
     } catch (IOException e) {
-      throw new CacheDiskException("cannot check a file of the cache", e);
+      throw new CacheDiskException("cannot read a cached file to verify its checksum", e);
     } finally {
       if (!right) {
         contents.release(there.get());
