@@ -21,8 +21,12 @@ copy_sources() { # DIRECTORY
 }
 
 stage_quick() {
+  # The launcher loads every jar there, so a build must remove the libraries of an earlier one.
+  local stale=api-server/target/lib/gson-0.1.jar
+  install -D /dev/null $stale
   use_jacoco
   mvn -B -ntp verify
+  [[ ! -e $stale ]] || { echo "the build has kept $stale"; return 1; }
 }
 
 # Reports what the tests of the stages before it have run inside their own JVMs.

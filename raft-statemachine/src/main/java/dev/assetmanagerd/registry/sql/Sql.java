@@ -232,7 +232,8 @@ public final class Sql implements AutoCloseable {
         cause.addSuppressed(e);
       }
     }
-    return new RegistryException("the registry database could not run this statement: " + sql, cause);
+    return new RegistryException(
+        "the registry database could not run this statement: " + sql, cause);
   }
 
   @Override
