@@ -14,7 +14,7 @@
 
   <properties>
     <!-- The launcher looks for the jar and its libraries there. -->
-    <program>${project.parent.basedir}/target</program>
+    <program>${project.basedir}/../target</program>
   </properties>
 
   <dependencies>
