@@ -98,13 +98,13 @@ final class RollingUpgradeTest {
           .matches(
               said ->
                   said.contains("can be undeleted") == (oldLevel > 3) && said.contains("deleted"));
-      Cli.ok(nodes, "cluster transfer --to " + leader.id());
+      makeLeader(nodes, leader);
       assertRefused(
           Cli.run(List.of(first), "cluster", "upgrade"), "node " + leader.id() + " runs version");
       if (vms != null) {
         vms.pauseOnBothReleases();
       }
-      Cli.ok(nodes, "cluster transfer --to " + first.id());
+      makeLeader(nodes, first);
 
       assertRefused(
           Cli.run(List.of(first), "cluster", "upgrade"), "supports levels up to " + oldLevel);
@@ -154,6 +154,13 @@ final class RollingUpgradeTest {
     cluster.start(node);
     cluster.awaitReady();
     awaitMore(loops);
+  }
+
+  /** A transfer starts an election, which another node can win on a busy machine. */
+  private static void makeLeader(List<Node> nodes, Node next) {
+    await(next.id() + " leads")
+        .atMost(Duration.ofMinutes(2))
+        .untilAsserted(() -> Cli.ok(nodes, "cluster transfer --to " + next.id()));
   }
 
   private static void assertRefused(Ran ran, String reason) {
