@@ -210,7 +210,10 @@ class FormatLevelsTest {
           registry,
           Commands.entry(1, 0, List.of(raiseFormatLevel(3))).toBuilder().setFormatLevel(2).build(),
           "needs level 3");
-      assertStops(registry, Commands.entry(1, 0, List.of(raiseFormatLevel(UNKNOWN))), "knows 2 to");
+      assertStops(
+          registry,
+          Commands.entry(1, 0, List.of(raiseFormatLevel(UNKNOWN))),
+          "supports only levels 2 to");
     }
   }
 

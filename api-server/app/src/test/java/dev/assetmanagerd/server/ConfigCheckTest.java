@@ -67,7 +67,7 @@ class ConfigCheckTest {
     "MAX_ASSET_SIZE=1 GB, MAX_ASSET_SIZE=1000000000",
     "ADDRESS=[0:0::1], ADDRESS=::1",
     "GC_ENABLED=Off, GC_ENABLED=false",
-    "GC_MAX_AGE=30, it needs a unit"
+    "GC_MAX_AGE=30, the duration needs a unit"
   })
   void variablesAreReadLikeOptions(String typed, String printed) throws IOException {
     assertThat(run("print", PREFIX + typed).text()).contains(printed);

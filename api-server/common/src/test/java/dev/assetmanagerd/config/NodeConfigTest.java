@@ -568,10 +568,10 @@ class NodeConfigTest {
             + " UNKEY_ASSETMANAGERD_TLS_KEY_FILE",
         "TLS_MODE=file;TLS_CERT_FILE=/k;TLS_KEY_FILE=/c|TLS_MODE is file, which needs"
             + " UNKEY_ASSETMANAGERD_TLS_CA_FILE",
-        "TLS_MODE=file;TLS_CERT_FILE=/a;TLS_KEY_FILE=/b;TLS_CA_FILE=/c;CLUSTER_JOIN=h:1|needs"
-            + " UNKEY_ASSETMANAGERD_TLS_PEER_NAMES",
-        "TLS_MODE=file;TLS_CERT_FILE=/a;TLS_KEY_FILE=/b;TLS_CA_FILE=/c;CLUSTER_PEERS=n1=h:1/h:8083,n2=h:2/h:3|needs"
-            + " UNKEY_ASSETMANAGERD_TLS_PEER_NAMES",
+        "TLS_MODE=file;TLS_CERT_FILE=/a;TLS_KEY_FILE=/b;TLS_CA_FILE=/c;CLUSTER_JOIN=h:1|has other nodes, so"
+            + " UNKEY_ASSETMANAGERD_TLS_PEER_NAMES must list",
+        "TLS_MODE=file;TLS_CERT_FILE=/a;TLS_KEY_FILE=/b;TLS_CA_FILE=/c;CLUSTER_PEERS=n1=h:1/h:8083,n2=h:2/h:3|has other nodes, so"
+            + " UNKEY_ASSETMANAGERD_TLS_PEER_NAMES must list",
         "STORAGE_BACKEND=s3|STORAGE_BACKEND is s3, which needs UNKEY_ASSETMANAGERD_S3_BUCKET",
         "STORAGE_BACKEND=s3;S3_ACCESS_KEY_ID=x|S3_ACCESS_KEY_ID is set, so",
         "STORAGE_BACKEND=s3;S3_ACCESS_KEY_ID=x;S3_ACCESS_KEY_ID_FILE=/x|_FILE are both set",
