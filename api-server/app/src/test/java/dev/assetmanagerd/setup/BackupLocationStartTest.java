@@ -10,7 +10,9 @@ import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,9 +37,16 @@ class BackupLocationStartTest {
   @Test
   void missingBucketIsNamedInTheError() throws Exception {
     S3Server server = S3Server.shared();
-    String bucket = server.newBucket(); // wakes the server up; the check would not wait for that
-    assertRefused(
-        bucket(server.endpoint(), "no-such-bucket"), "s3://no-such-bucket/b", "no such bucket");
+    String bucket = server.newBucket();
+    // A cold server can answer too late for the check, and a node starts without an answer.
+    Awaitility.await()
+        .atMost(Duration.ofMinutes(2))
+        .untilAsserted(
+            () ->
+                assertRefused(
+                    bucket(server.endpoint(), "no-such-bucket"),
+                    "s3://no-such-bucket/b",
+                    "no such bucket"));
     Backups.openPlace(config(bucket(server.endpoint(), bucket))).orElseThrow().close();
   }
 
