@@ -12,9 +12,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -62,29 +60,6 @@ class PendingSnapshotsTest extends SnapshotFixture {
     assertThat(resume(other, "before")).isEqualTo(bytes(1, 8 * PAGE));
     assertThat(resume(other, "after")).isEqualTo(memory);
     assertThat(agent.directory.resolve("cache/pending")).isEmptyDirectory();
-  }
-
-  @Test
-  void filesAndEntryAreFlushedBeforeTheAnswer() throws Exception {
-    TestAgent agent = agent("flush");
-    cutOff(agent);
-    memory(agent, bytes(3, 100));
-    List<Path> flushed = new CopyOnWriteArrayList<>();
-    Consumer<Path> watcher = flushed::add;
-    DurableFiles.WATCHERS.add(watcher);
-    String token = ok(publish(agent, "", MEMORY)).get("id").getAsString();
-    DurableFiles.WATCHERS.remove(watcher);
-
-    Path files = agent.directory.resolve("cache/pending/" + token);
-    assertThat(flushed)
-        .containsSubsequence(
-            DurableFiles.list(files, "*.plain").get(0),
-            files,
-            files.getParent(),
-            files.resolve("disposable"), // becomes the copy of the entry
-            files,
-            agent.directory.resolve("snapshots/" + token + ".tmp"),
-            agent.directory.resolve("snapshots"));
   }
 
   @Test

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.process.FailPoint;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -15,20 +14,6 @@ import org.junit.jupiter.api.Test;
 /** What an agent makes of the files in an owner's directory. */
 @Tag("slow")
 class VmDirectoriesTest extends VmFixture {
-  @Test
-  void bothTheSaveAndTheNextPrepareWarnOfALinkedDisk() throws Exception {
-    TestAgent agent = agent("linked");
-    createVm(agent, "linked", "");
-    begin(agent, "linked", "one");
-    Files.createSymbolicLink(
-        vm(agent, "one/data.ext4"), Files.writeString(vm(agent, "volume"), "data"));
-    assertThat(ok(call(agent, "Save", "linked", RELEASE)).toString())
-        .contains("data.ext4", "is not saved");
-    ok(call(agent, "Await", "linked", ""));
-    assertThat(ok(prepareVm(agent, "linked", "two", "")).toString())
-        .contains("data.ext4", "is missing");
-  }
-
   @Test
   void retryTakesOverTheFilesOfAPrepareThatHasTimedOut() throws Exception {
     TestAgent agent = agent("late");

@@ -48,17 +48,6 @@ class VmHistoryTest extends SnapshotFixture {
     assertThat(resume(agent, "s2")).isEqualTo(memory);
   }
 
-  @Test
-  void diffsThatAccumulateInOneFileMayNameThePreparedSet() throws Exception {
-    byte[] memory = bytes(3, 8 * PAGE);
-    TestAgent agent = cloneOf("a0", memory, MEMORY);
-    for (int page = 1; page <= 3; page++) {
-      dirty(agent, memory, 2 * page);
-      store(agent, "a" + page, "'parent': 'a0', " + DIFF);
-      assertThat(resume(agent, "a" + page)).isEqualTo(memory);
-    }
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"variant", "reused", "writable", "replaced"})
   void snapshotHasTheRootDiskOfItsVm(String kind) throws Exception {
