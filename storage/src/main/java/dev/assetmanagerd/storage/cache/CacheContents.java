@@ -314,7 +314,10 @@ final class CacheContents {
     }
     DurableFiles.discard(sealed); // if it was not needed
     try {
-      files.syncName(digest);
+      // A file with a made-up name can be computed from others, so no VM waits for this flush.
+      if (!Sha256.isMadeUp(digest.hex())) {
+        files.syncName(digest);
+      }
     } catch (IOException e) {
       // If the name is lost in a power failure, the blob is just fetched again.
       log.debug("cannot flush the name of {}", digest, e);
