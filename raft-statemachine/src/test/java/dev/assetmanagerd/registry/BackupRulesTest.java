@@ -22,6 +22,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.Backup.State;
 import dev.assetmanagerd.log.v1.BackupsTended;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.command.BackupHandler;
@@ -32,6 +33,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class BackupRulesTest {
   private TestRegistry registry;
@@ -105,6 +108,22 @@ class BackupRulesTest {
     assertThat(tended.getReleasedBlobs()).isEqualTo(1);
     assertThat(tended.getCondemnedBlobs()).isEqualTo(1);
     assertThat(condemned()).containsExactly(PLAIN);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"9, first, true", "9, restored, false", "8, restored, true"})
+  void pendingBackupKeepsLaterSavesUnlessTheClusterWasRestoredSince(
+      int level, String lineage, boolean kept) {
+    Command.Builder own = Command.newBuilder();
+    own.getSetStoreOwnerBuilder().getNextBuilder().setLineage(lineage);
+    registry.apply(raiseFormatLevel(level), begin("x"), own.build());
+
+    registry.apply(
+        VmTestCommands.pause("replaced", "", set -> {}),
+        VmTestCommands.pause("head", "replaced", set -> {}));
+    assertThat(registry.one(mark("replaced")).getDeletionMarked().getMarkedList()).hasSize(2);
+
+    assertThat(condemned()).hasSize(kept ? 0 : 2);
   }
 
   @Test

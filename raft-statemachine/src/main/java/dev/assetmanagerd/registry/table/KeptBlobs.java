@@ -15,7 +15,7 @@ import java.util.List;
  * use it again; the blob's record stays.
  */
 public final class KeptBlobs {
-  /** Backups in progress count as well. */
+
   /**
    * The blobs of snapshots that have come since the last backup. They go without waiting for it.
    */
@@ -27,6 +27,7 @@ public final class KeptBlobs {
           "T",
           "CREATE TABLE unlisted_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
 
+  /** Backups in progress count as well. */
   private static final String LAST_BACKUP =
       "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
 
@@ -155,9 +156,26 @@ public final class KeptBlobs {
   /** Whether there are backups, and none can list the blob of a new asset. A running one might. */
   public boolean isNewToBackups(Asset asset, EntryTime time) {
     return anyBackup(time.formatLevel())
-        && sql.integer("SELECT count(*) FROM backups WHERE state = ?", 1) == 0
+        && !isBackupRunning(time)
         && !isOfOthers(asset.getBackendValue(), asset.getLocation())
         && !isKept(asset.getBackendValue(), asset.getLocation(), time.formatLevel());
+  }
+
+  /**
+   * A restored registry lists the backup that it came from as pending, because it was copied at
+   * that time. That backup belongs to the earlier lineage, and lists no later blob.
+   */
+  private boolean isBackupRunning(EntryTime time) {
+    List<String> lineages =
+        sql.list("SELECT lineage FROM backups WHERE state = ?", row -> row.text(1), 1);
+    if (lineages.isEmpty() || !time.has(Feature.RECONCILIATION)) {
+      return !lineages.isEmpty();
+    }
+    return new VmRows(sql, time)
+        .notes()
+        .owner()
+        .map(owner -> lineages.contains(owner.getLineage()))
+        .orElse(true);
   }
 
   public void noteUnlisted(Asset asset) {
