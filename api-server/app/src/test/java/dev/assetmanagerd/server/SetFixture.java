@@ -25,12 +25,16 @@ abstract class SetFixture extends HostFixture {
   static HttpResponse<String> prepare(
       TestAgent agent, String reference, String vm, String more, String... headers)
       throws Exception {
-    return agent.call(
-        "PrepareAssets",
+    String request =
         "{'assetIds': ['%s'], 'targetPath': '%s'%s}"
             .formatted(reference, vm(agent, vm), more)
-            .replace('\'', '"'),
-        headers);
+            .replace('\'', '"');
+    HttpResponse<String> answer = agent.call("PrepareAssets", request, headers);
+    // On a busy machine, an agent may ask its caller to come back.
+    for (int repeats = 0; repeats < 5 && answer.body().contains("are being fetched"); repeats++) {
+      answer = agent.call("PrepareAssets", request, headers);
+    }
+    return answer;
   }
 
   static Path vm(TestAgent agent, String path) {
