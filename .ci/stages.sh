@@ -107,7 +107,11 @@ slow_tests() { # TAG
 
 stage_crashes() { slow_tests crashes; }
 
+stage_outages() { slow_tests outages; }
+
 stage_recovery() { slow_tests recovery; }
+
+stage_repairs() { slow_tests repairs; }
 
 stage_drills() { slow_tests drills; }
 
@@ -116,17 +120,21 @@ stage_assets() {
   slow_tests assets
 }
 
-stage_servers() {
+# For tags whose tests run their nodes in the JVM of the test.
+embedded_tests() { # TAG
   use_s3 minio
-  use_release $last_release
+  use_guests
   use_newer_jdk
-  tests_of api-server/app -Pfull -Dgroups=servers
+  tests_of api-server/app -Pfull -Dgroups="$1"
 }
 
-stage_operations() {
-  use_release $last_release
-  slow_tests operations
-}
+stage_hosts() { embedded_tests hosts; }
+
+stage_commands() { embedded_tests commands; }
+
+stage_servers() { embedded_tests servers; }
+
+stage_operations() { slow_tests operations; }
 
 stage_console() {
   tests_of cluster-tests -Dgroups=console

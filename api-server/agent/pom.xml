@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: agent</name>
   <description>The process on each VM host</description>
 
+  <properties>
+    <test.forks>1</test.forks> <!-- starting more JVMs costs more than it saves -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: common</name>
   <description>What every server needs: configuration, access control, logs, metrics and traces</description>
 
+  <properties>
+    <test.forks>2</test.forks> <!-- starting more JVMs costs more than it saves -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

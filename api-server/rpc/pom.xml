@@ -12,6 +12,10 @@
   <name>assetmanagerd :: api-server :: rpc</name>
   <description>Serves Connect, gRPC and gRPC-Web, and knows nothing of assets</description>
 
+  <properties>
+    <test.forks>2</test.forks> <!-- starting more JVMs costs more than it saves -->
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>com.linecorp.armeria</groupId>

@@ -19,12 +19,14 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Imports databases of a single-node daemon, both good and hostile, into a real registry and store.
  */
+@Tag("slow")
 class ImportCommandTest {
   private final long tomorrow = Instant.now().getEpochSecond() + 86_400;
 

@@ -9,10 +9,12 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Finding, choosing and changing assets when there are many of them. */
+@Tag("slow")
 class ManyAssetsTest {
   @TempDir Path directory;
   private RolloutNode cli;

@@ -17,9 +17,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class NodeFeaturesTest {
   private static final Path PROTOS = Path.of("../..", "proto", "src", "main", "proto");
   private static final Pattern PACKAGE = Pattern.compile("(?m)^package (\\S+);");

@@ -36,6 +36,7 @@ import org.apache.ratis.util.AwaitForSignal;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.apache.ratis.util.TimeDuration;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Shows faults of Ratis without our guards. If a test fails after an update of Ratis, the fault is
  * repaired and its guard can be deleted.
  */
+@Tag("slow")
 class RatisFaultsTest {
   private static final String APPEND = "RaftServerImpl.appendEntries";
 

@@ -9,6 +9,7 @@ import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which member of an archive is imported. The source is "in", and the right disk is "wanted". */
+@Tag("slow")
 class ArchiveMembersTest {
   @TempDir Path directory;
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;

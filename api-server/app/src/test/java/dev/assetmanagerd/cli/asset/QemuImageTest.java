@@ -7,12 +7,14 @@ import dev.assetmanagerd.image.ImageContent.Format;
 import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Disks for which qemu-img alone writes wrong bytes. The comma in their name needs escaping. */
+@Tag("slow")
 class QemuImageTest {
   @TempDir Path directory;
 

@@ -37,7 +37,7 @@ class ServiceReportTest {
   }
 
   @Test
-  @Tag("slow")
+  @Tag("slow") @Tag("hosts")
   void systemdGetsReportsFromStartToStop() throws Exception {
     Process node = serve();
     try {

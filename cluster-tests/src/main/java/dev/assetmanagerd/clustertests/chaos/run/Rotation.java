@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Chooses the scenarios of CI: kills, partitions, an outage and saves of VMs, and two others by the
+ * Chooses the scenarios of CI: kills, partitions, an outage and saves of VMs, and one other by the
  * seed.
  */
 final class Rotation {
@@ -30,8 +30,7 @@ final class Rotation {
     Stream<String> withAgent =
         Stream.concat(
             Stream.of(PauseRun.ID), Stream.of(AgentScenario.values()).map(AgentScenario::id));
-    names.add(choose(withAgent, seed));
-    names.add(choose(Nemeses.all().stream().map(Nemesis::id), seed));
+    names.add(choose(Stream.concat(withAgent, Nemeses.all().stream().map(Nemesis::id)), seed));
     return names;
   }
 

@@ -10,12 +10,14 @@ import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Histories in which clients try again and again while no node answers. Each attempt of a prepare
  * may have left a lease, so the search has hundreds of optional operations.
  */
+@Tag("slow")
 final class OutagesTest {
   private static final int ATTEMPTS = 100;
   private static final int HISTORIES = 3000;
