@@ -215,7 +215,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void newFileGetsTheUmask() throws Exception {
     CliRun ran = shell("umask 027; am asset download a --to image");
 
@@ -224,7 +225,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void linkToStandardOutputGetsOnlyTheBytes() throws Exception {
     CliRun ran =
         shell("ln -s /proc/self/fd/1 link; echo >log; am asset download a --to link >>log");
@@ -236,7 +238,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void fullDiskIsAnErrorOfEveryKindOfCommand() throws Exception {
     device("full", 7);
     for (String command :
@@ -247,14 +250,16 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void closedPipeEndsACommandQuietly() throws Exception {
     assertThat(shell("am asset download a --to - | head -c 1 >first"))
         .isEqualTo(new CliRun(0, "", ""));
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void tablesAndProgressFitTheTerminal() throws Exception {
     String name = "ubuntu-24.04-server-cloudimg-amd64-日本語-with-a-very-long-name.ext4";
     Files.write(directory.resolve("file"), BYTES);
@@ -296,7 +301,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void bashCompletesAValue() throws Exception {
     Files.writeString(
         directory.resolve("script"), CompletionCommand.script(CompletionCommand.Shell.bash));
@@ -309,7 +315,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void checkOfBlobsSaysThatItNeedsTheNodesVariables() throws Exception {
     CliRun ran =
         shell(
@@ -361,7 +368,8 @@ class OutputTest {
   }
 
   @Test
-  @Tag("slow") @Tag("commands")
+  @Tag("slow")
+  @Tag("commands")
   void librariesPrintNothingOnAHostWithOnlyLoopback() throws Exception {
     assumeTrue(shell("unshare --net true").exitCode() == 0, "needs a network namespace");
     // The launcher turns SLF4J off for some commands.

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes that know each other by IPv6 literals alone. */
-@Tag("slow") @Tag("hosts")
+@Tag("slow")
+@Tag("hosts")
 class Ipv6ClusterTest {
   private static final Duration SOON = Duration.ofSeconds(60);
 

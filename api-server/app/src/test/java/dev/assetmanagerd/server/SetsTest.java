@@ -37,7 +37,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sets, their variants, and the disks of each VM. */
-@Tag("slow") @Tag("hosts")
+@Tag("slow")
+@Tag("hosts")
 class SetsTest extends SetFixture {
   private static final String SCRATCH =
       "{'name': 'scratch', 'empty': true, 'sizeBytes': 10737418240}";

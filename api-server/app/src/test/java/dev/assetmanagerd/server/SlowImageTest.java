@@ -36,7 +36,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Clients with metald's timeouts and no retries prepare images that arrive slowly. All calls begin
  * together, so the tests wait once.
  */
-@Tag("slow") @Tag("hosts")
+@Tag("slow")
+@Tag("hosts")
 class SlowImageTest {
   private static final int PIECES = 100;
   private static final int PIECE_BYTES = 10_000;

@@ -27,7 +27,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Agents publish the files of VMs, and others resume them. */
-@Tag("slow") @Tag("hosts")
+@Tag("slow")
+@Tag("hosts")
 class SnapshotsTest extends SnapshotFixture {
 
   @Test

@@ -37,7 +37,8 @@ class ServiceReportTest {
   }
 
   @Test
-  @Tag("slow") @Tag("hosts")
+  @Tag("slow")
+  @Tag("hosts")
   void systemdGetsReportsFromStartToStop() throws Exception {
     Process node = serve();
     try {

@@ -113,7 +113,7 @@ public final class ClusterCommands {
       name = "check",
       description = {
         "Compares the replicas of all nodes at one log index, while the cluster is in use.",
-        "A node whose replica differs from the majority's stops, and has to be rebuilt.",
+        "A node whose replica differs from the majority's stops, and rebuilds its data if AUTO_REBUILD allows that.",
         "Each node reads its whole registry. With many assets, raise --timeout."
       })
   static final class CheckCommand extends RemoteCommand {

@@ -53,7 +53,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("slow") @Tag("hosts")
+@Tag("slow")
+@Tag("hosts")
 class ScrubbingTest {
   private static final long TERM = 1;
   private static final int SIZE = 5_000_000; // more than one range

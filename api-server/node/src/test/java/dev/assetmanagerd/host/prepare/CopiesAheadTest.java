@@ -88,7 +88,8 @@ class CopiesAheadTest {
   }
 
   @Test
-  @Tag("slow") @Tag("hosts")
+  @Tag("slow")
+  @Tag("hosts")
   void deletedImageLosesItsCopies() {
     prepare("vm-1", "");
     awaitReady(1);
@@ -100,7 +101,8 @@ class CopiesAheadTest {
   }
 
   @Test
-  @Tag("slow") @Tag("hosts")
+  @Tag("slow")
+  @Tag("hosts")
   void labelledImageIsReadyForItsFirstVm() throws IOException {
     Files.createDirectories(service.vmRoot);
     var unused =
@@ -144,7 +146,8 @@ class CopiesAheadTest {
   }
 
   @Test
-  @Tag("slow") @Tag("hosts")
+  @Tag("slow")
+  @Tag("hosts")
   void copiesGoWhenTheirBlobIsReplaced() throws IOException {
     assertThat(prefetch("image").getReadyCopies()).isEqualTo(1);
 
@@ -157,7 +160,8 @@ class CopiesAheadTest {
   }
 
   @Test
-  @Tag("slow") @Tag("hosts")
+  @Tag("slow")
+  @Tag("hosts")
   void copyingStopsWhenTheImageIsDeleted() {
     prepare("vm-1", "64");
     var unused = service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("image").build());
