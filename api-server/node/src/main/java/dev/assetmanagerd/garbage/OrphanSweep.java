@@ -180,7 +180,7 @@ final class OrphanSweep {
       String text = message.formatted(found.missing().size(), found.available());
       if (!plan.dryRun()) {
         refused.increment();
-        log.error("sweep refused: {}", text);
+        log.error("SWEEP REFUSED: {}", text);
       }
       throw ApiErrors.failedPrecondition(text);
     }
@@ -197,7 +197,7 @@ final class OrphanSweep {
     // After the listing, so that a record which arrives meanwhile still protects its blobs.
     found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
     if (plan.dryRun()) {
-      found.orphans().forEach(report::orphan);
+      report.orphans(found.orphans());
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
       refuseWithoutAssets(plan, found.orphans().size());
     } else if (!plan.asked() && ownership.keepsOrphans() && !found.orphans().isEmpty()) {
@@ -210,8 +210,8 @@ final class OrphanSweep {
         && Plausibility.isImplausible(found.orphans().size(), found.listed())) {
       refused.increment();
       log.error(
-          "{} of {} blobs in the store have no record, so they probably belong to another"
-              + " registry. They were not deleted; to delete them, run gc sweep",
+          "SWEEP REFUSED: {} of {} blobs in the store have no record, so they probably belong to"
+              + " another registry. They were not deleted; to delete them, run gc sweep",
           found.orphans().size(),
           found.listed());
     } else {

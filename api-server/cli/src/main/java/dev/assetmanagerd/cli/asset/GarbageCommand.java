@@ -195,6 +195,10 @@ public final class GarbageCommand extends ChangeCommand {
               .build();
       var call = NodeClient.unary(GarbageServiceGrpc.getSweepOrphansMethod(), request);
       SweepOrphansResponse response = dryRun ? client.read(call) : client.change(call);
+      long unlisted = response.getOrphanBlobCount() - response.getOrphanBlobsCount();
+      if (unlisted > 0) {
+        warn(List.of("the list is incomplete: a sweep also deletes " + unlisted + " other blobs"));
+      }
       List<String> lines = new ArrayList<>();
       response
           .getOrphanBlobsList()
