@@ -164,7 +164,7 @@ class MovingTheStoreTest {
 
     assertThat(said.toString()).contains("skipped: asset damaged;").containsOnlyOnce("skipped:");
     assertThatThrownBy(() -> node.run("asset", "prefetch", "damaged"))
-        .hasMessageContaining("upload them again");
+        .hasMessageContainingAll("upload them again", "store repair");
     assertThat(node.run("asset", "get", "damaged", "-o", "json")).contains("ASSET_STATUS_ERROR");
     assertThat(node.run("asset", "undelete", "deleted", "-o", "json"))
         .contains("ASSET_STATUS_ERROR");

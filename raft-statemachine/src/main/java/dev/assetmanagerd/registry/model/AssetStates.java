@@ -13,7 +13,7 @@ public final class AssetStates {
         + status
         + ", not AVAILABLE"
         + (status == AssetStatus.ASSET_STATUS_ERROR
-            ? "; its bytes are missing or damaged: upload them again, or put them back into the store and run `gc sweep`"
+            ? "; its bytes are missing or damaged: upload them again, or put them back into the store and run `store repair`"
             : "");
   }
 }
