@@ -91,7 +91,7 @@
           - The cluster is restored. It collects no garbage yet, for that may delete what was leased or stored after the backup.
           - "VMs: {{ assetmanagerd__recovery.stdout | default('') or 'nothing to recover' }}"
           - Have hosts take the leases that "assetmanagerd session reconcile" misses.
-          - Register what "assetmanagerd gc sweep --dry-run" names and you want to keep.
+          - Register what "assetmanagerd gc sweep --dry-run --min-age 1s" names and you want to keep.
           - Then run the playbook assetmanagerd.cluster.upgrade. It restarts the nodes, one after the other, with garbage collection as configured.
       run_once: true
       failed_when: assetmanagerd__recovery.rc | default(0) != 0
