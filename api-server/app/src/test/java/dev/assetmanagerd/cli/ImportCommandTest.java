@@ -165,6 +165,26 @@ class ImportCommandTest {
   }
 
   @Test
+  void verifySkipsAFileThatChangedButKeptItsSize() throws Exception {
+    wholeDatabase();
+    blob("c", "jello");
+
+    CliRun ran = importing("--verify");
+
+    assertThat(ran.exitCode()).isEqualTo(ExitCodes.CONFLICT);
+    assertThat(ran.out()).contains("the stored bytes have");
+    assertThat(hasAsset("c")).isFalse();
+    assertThat(count(ran, "leases", "imported")).isEqualTo(3);
+
+    blob("c");
+    CliRun again = importing("--verify");
+
+    assertThat(again.exitCode()).as(again.out()).isZero();
+    assertThat(count(again, "assets", "unchanged")).isEqualTo(2);
+    assertThat(asset("c").get("status").getAsString()).isEqualTo("ASSET_STATUS_AVAILABLE");
+  }
+
+  @Test
   void secondImportAddsOnlyNewRows() throws Exception {
     wholeDatabase();
     assertThat(importing().exitCode()).isZero();

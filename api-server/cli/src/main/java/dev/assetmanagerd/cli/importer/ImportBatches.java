@@ -49,6 +49,7 @@ final class ImportBatches {
 
   private final NodeClient client;
   private final ImportReport report;
+  private final boolean verify;
   private final boolean dryRun;
   private final Planned planned;
   private final String run = UUID.randomUUID().toString();
@@ -66,17 +67,20 @@ final class ImportBatches {
       NodeClient client,
       ImportReport report,
       boolean allowMissingBlobs,
+      boolean verify,
       boolean dryRun,
       Planned planned) {
     this.client = client;
     this.report = report;
+    this.verify = verify;
     this.dryRun = dryRun;
     this.planned = planned;
     assets.setAllowMissingBlobs(allowMissingBlobs).setDryRun(dryRun);
     leases.setDryRun(dryRun);
   }
 
-  void add(OldAsset asset) throws OldDatabaseException {
+  void add(OldAsset row) throws OldDatabaseException {
+    OldAsset asset = verify ? distrusted(row) : row;
     int size = asset.getSerializedSize();
     if (size > ROW_BYTES) {
       report.add("asset", asset.getAsset().getId(), tooLarge(size));
@@ -91,6 +95,15 @@ final class ImportBatches {
     }
     assets.addAssets(asset);
     bytes += size;
+  }
+
+  /** Nodes of every release accept a row with the status ERROR only if its bytes match. */
+  private static OldAsset distrusted(OldAsset row) {
+    return row.getAsset().getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE
+        ? row
+        : row.toBuilder()
+            .setAsset(row.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR))
+            .build();
   }
 
   private static boolean isReadWhole(OldAsset asset) {

@@ -43,6 +43,12 @@ public final class ImportCommand extends RemoteCommand {
   private boolean dryRun;
 
   @Option(
+      names = "--verify",
+      description =
+          "Skips new assets whose bytes do not match their checksum. This may read every blob, and cannot be combined with --dry-run.")
+  private boolean verify;
+
+  @Option(
       names = "--skip-missing-blobs",
       description = "Skips assets whose blob is not in the store. This is the default.")
   private boolean skipMissingBlobs;
@@ -87,6 +93,7 @@ public final class ImportCommand extends RemoteCommand {
     require(
         !(skipMissingBlobs && allowMissingBlobs),
         "--skip-missing-blobs and --allow-missing-blobs exclude each other");
+    require(!(verify && dryRun), "--verify and --dry-run exclude each other");
     require(
         oldStoragePath.isAbsolute(),
         "--old-storage-path: %s is not an absolute path",
@@ -100,7 +107,7 @@ public final class ImportCommand extends RemoteCommand {
     try (OldDatabase database = OldDatabase.open(file);
         ImportReport rows = ImportReport.to(report)) {
       ImportBatches batches =
-          new ImportBatches(client, rows, allowMissingBlobs, dryRun, database::plan);
+          new ImportBatches(client, rows, allowMissingBlobs, verify, dryRun, database::plan);
       new ImportRun(database, batches, rows, oldStoragePath)
           .run(Clock.systemUTC().instant().getEpochSecond());
       print(rows.summary(file, dryRun));
