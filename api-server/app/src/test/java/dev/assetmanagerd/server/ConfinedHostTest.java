@@ -393,6 +393,7 @@ class ConfinedHostTest {
       Message own =
           ReportRequest.newBuilder().setAgent(Agent.newBuilder().setId("intruder")).build();
       requests.replaceAll(request -> own.toBuilder().mergeFrom(request).build());
+      requests.add(own); // otherwise ListHosts shows the next test the names that we sent
     }
     for (Message request : requests) {
       String answer = call(way, method, request);
@@ -447,12 +448,14 @@ class ConfinedHostTest {
     return answer.toString();
   }
 
+  /** A report writes nothing to the log, but it changes what ListHosts shows. */
   private static boolean changes(MethodDescriptor<Message, Message> method) {
-    return ((ProtoMethodDescriptorSupplier) method.getSchemaDescriptor())
-        .getMethodDescriptor()
-        .getOptions()
-        .getExtension(ProtoOptions.access)
-        .getChanges();
+    return prototype(method) instanceof ReportRequest
+        || ((ProtoMethodDescriptorSupplier) method.getSchemaDescriptor())
+            .getMethodDescriptor()
+            .getOptions()
+            .getExtension(ProtoOptions.access)
+            .getChanges();
   }
 
   private static Message prototype(MethodDescriptor<Message, Message> method) {
