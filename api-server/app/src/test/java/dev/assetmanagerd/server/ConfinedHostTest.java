@@ -393,7 +393,6 @@ class ConfinedHostTest {
       Message own =
           ReportRequest.newBuilder().setAgent(Agent.newBuilder().setId("intruder")).build();
       requests.replaceAll(request -> own.toBuilder().mergeFrom(request).build());
-      requests.add(own); // otherwise ListHosts shows the next test the names that we sent
     }
     for (Message request : requests) {
       String answer = call(way, method, request);
