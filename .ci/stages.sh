@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # run sets seed, short, chosen and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
-last_release=0b9fb74f
-older_releases=(49fb3257 7c82a1b0 867e25fe e8447b49 e804278)
+last_release=9e79e660
+older_releases=(0b9fb74f 49fb3257 7c82a1b0 867e25fe e8447b49 e804278)
 
 # Builds everything with the packages, once in a run. New jars would need new class archives.
 build() {
