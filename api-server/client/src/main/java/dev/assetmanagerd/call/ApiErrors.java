@@ -151,8 +151,7 @@ public final class ApiErrors {
               ? status(Code.INVALID_ARGUMENT, message)
               : invalid(field, rejection.getMessage());
       case RULE_KEY_REUSED -> invalid("header Idempotency-Key", rejection.getMessage());
-      case RULE_QUOTA_EXCEEDED ->
-          ErrorReason.QUOTA_EXCEEDED.addTo(status(codeOf(rejection.getRule()), message));
+
       case RULE_TERM_ENDED -> withOutcome(Code.UNAVAILABLE, message, "unchanged");
       case RULE_UNSPECIFIED, UNRECOGNIZED ->
           status(
@@ -161,8 +160,30 @@ public final class ApiErrors {
                   + rejection.getRuleValue()
                   + "): "
                   + message);
-      default -> status(codeOf(rejection.getRule()), message);
+      default -> withReason(rejection.getRule(), status(codeOf(rejection.getRule()), message));
     };
+  }
+
+  private static StatusRuntimeException withReason(
+      Rejection.Rule rule, StatusRuntimeException error) {
+    ErrorReason reason =
+        switch (rule) {
+          case RULE_QUOTA_EXCEEDED -> ErrorReason.QUOTA_EXCEEDED;
+          case RULE_ASSET_NOT_FOUND, RULE_CHANNEL_NOT_FOUND -> ErrorReason.ASSET_NOT_FOUND;
+          case RULE_ASSET_NOT_AVAILABLE -> ErrorReason.ASSET_UNUSABLE;
+          case RULE_SESSION_NOT_FOUND -> ErrorReason.SESSION_NOT_FOUND;
+          case RULE_FORMAT_LEVEL -> ErrorReason.UPGRADE_NEEDED;
+          case RULE_VM_NOT_FOUND -> ErrorReason.VM_NOT_FOUND;
+          case RULE_VM_EXISTS -> ErrorReason.VM_EXISTS;
+          // A lost claim has no rule of its own, and outcomes are stored format.
+          case RULE_CHANGED, RULE_LOCATION_BEING_DELETED, RULE_RESERVATION_EXPIRED ->
+              ErrorReason.of(error) == ErrorReason.CLAIM_REJECTED
+                  ? ErrorReason.CLAIM_REJECTED
+                  : ErrorReason.CHANGED_MEANWHILE;
+          case RULE_VM_STATE -> ErrorReason.VM_OWNED;
+          default -> ErrorReason.OTHER;
+        };
+    return reason == ErrorReason.OTHER ? error : reason.addTo(error);
   }
 
   /** The code that the rule declares in {@code log.proto}. */
@@ -267,7 +288,7 @@ public final class ApiErrors {
       return ofSource("location: ", source);
     }
     if (failure instanceof CacheFullException || failure instanceof CacheBusyException) {
-      return resourceExhausted(String.valueOf(failure.getMessage()));
+      return ErrorReason.HOST_FULL.error(String.valueOf(failure.getMessage()));
     }
     if (failure instanceof WrongBytesException) {
       return dataLoss(String.valueOf(failure.getMessage()));
@@ -299,7 +320,7 @@ public final class ApiErrors {
   private static StatusRuntimeException ofCacheDisk(IOException failure) {
     String disk = "the disk of this node's CACHE_DIR ";
     return switch (DiskFailure.of(failure)) {
-      case NO_SPACE -> resourceExhausted(disk + "has no space left, or no inodes");
+      case NO_SPACE -> ErrorReason.HOST_FULL.error(disk + "has no space left, or no inodes");
       case PERMISSION -> unavailable("this node lacks permissions for its CACHE_DIR");
       case READ_ONLY -> unavailable(disk + "is read-only");
       case NOT_FOUND, STALE_HANDLE, IO_ERROR, OTHER -> unavailable(disk + "failed; see its log");
@@ -315,7 +336,7 @@ public final class ApiErrors {
     String message = about + failure.getMessage();
     return switch (failure.kind()) {
       case UNAVAILABLE -> unavailable(message);
-      case CHANGED, REFUSED -> failedPrecondition(message);
+      case CHANGED, REFUSED -> ErrorReason.ASSET_UNUSABLE.error(message);
     };
   }
 

@@ -4,33 +4,190 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.Enums;
+import com.google.common.collect.ImmutableList;
+import dev.assetmanagerd.model.ErrorInfos;
 import io.grpc.Metadata;
+import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Why a call failed, for callers that act on more than its code. It travels as a trailer, which
- * agents of all versions pass on.
+ * Why a call failed, for callers that act on more than its code. The names and their values are
+ * part of the API, and docs/api/reasons.md is generated from them.
  */
 public enum ErrorReason {
-  /** Another call completes the same upload. */
-  COMPLETION_RUNNING,
-  /** The node cannot read a packed chunk. */
-  PACKING_REFUSED,
-  /** The node cannot read the asset that a chunk takes bytes from. */
-  BASE_UNREADABLE,
-  /** The uploaded bytes have another digest than the client has announced. */
-  CHECKSUM_MISMATCH,
-  /** The node receives as many uploads as it may. */
-  TOO_MANY_STREAMS,
-  /** A quota has no room. */
-  QUOTA_EXCEEDED,
-  /** The node belongs to another cluster than the agent. */
-  OTHER_CLUSTER,
-
-  /** The host that saves a VM is not its owner. */
-  CLAIM_REJECTED,
+  VM_NOT_FOUND(Code.NOT_FOUND, "No VM has this name.", "Create or undelete it."),
+  VM_EXISTS(Code.ALREADY_EXISTS, "The name is taken.", "Use that VM, or another name."),
+  VM_REPLACED(
+      Code.FAILED_PRECONDITION,
+      "The name now belongs to a VM with another uid.",
+      "Drop the call.",
+      "uid"),
+  VM_OWNED(
+      Code.FAILED_PRECONDITION,
+      "The VM has another owner.",
+      "Use or release it on that host.",
+      "owner_host",
+      "owner_directory"),
+  VM_RELEASING(
+      Code.UNAVAILABLE,
+      "The owner is still releasing the VM.",
+      "Retry.",
+      "owner_host",
+      "owner_directory"),
+  VM_NEVER_SAVED(
+      Code.FAILED_PRECONDITION,
+      "An adopted VM has no save yet.",
+      "Save it, or adopt its directory again."),
+  VM_DIVERGED(
+      Code.FAILED_PRECONDITION, "A recovery found two histories.", "Choose one with `RestoreVm`."),
+  NOT_OWNER(
+      Code.FAILED_PRECONDITION,
+      "This host or directory does not own the VM.",
+      "Call the owner, and stop any guest here.",
+      "owner_host",
+      "owner_directory"),
+  STALE_TOKEN(
+      Code.FAILED_PRECONDITION,
+      "The ownership token or idempotency key belongs to an earlier run.",
+      "Drop the call."),
+  CLAIM_REJECTED(
+      Code.FAILED_PRECONDITION, "The VM was released by force, or deleted.", "Stop the guest."),
+  OWNERSHIP_UNCONFIRMED(
+      Code.FAILED_PRECONDITION,
+      "The cluster does not know that this host owns the VM.",
+      "See [recovery](vms.md#after-a-recovery)."),
+  CHANGED_MEANWHILE(
+      Code.ABORTED,
+      "Another call has changed what this one relies on.",
+      "Read it again, then retry."),
+  CHECKPOINT_NOT_FOUND(
+      Code.NOT_FOUND, "The VM has no such checkpoint or save.", "Choose one from `GetVm`."),
+  TOO_MANY_CHECKPOINTS(
+      Code.INVALID_ARGUMENT, "The VM keeps as many saves as it may.", "Remove checkpoints."),
+  SAVE_PENDING(
+      Code.UNAVAILABLE,
+      "The latest save is still being uploaded.",
+      "Retry.",
+      "save_id",
+      "owner_host"),
+  SAVE_BLOCKED(
+      Code.FAILED_PRECONDITION,
+      "The cluster rejects a pending save for now.",
+      "Fix the problem that `vm pending` shows.",
+      "save_id",
+      "owner_host"),
+  SAVE_LOST(
+      Code.ABORTED,
+      "An accepted save cannot become the head.",
+      "[Rescue or discard it](vms.md#a-lost-host).",
+      "save_id"),
+  SAVE_DISCARDED(Code.NOT_FOUND, "The save was discarded or deleted.", "Save again.", "save_id"),
+  SAVE_DAMAGED(
+      Code.DATA_LOSS,
+      "Bytes of the save are missing or wrong.",
+      "Save again, or restore an earlier save.",
+      "save_id"),
+  HOST_UNFIT(
+      Code.FAILED_PRECONDITION,
+      "The host or VMM does not meet the requirements in `unmet`.",
+      "Choose another host. If `bootable`, only the memory does not fit.",
+      "unmet",
+      "bootable"),
+  ASSET_NOT_FOUND(
+      Code.NOT_FOUND, "There is no such asset, set or channel.", "Upload it, or correct its name."),
+  ASSET_UNUSABLE(
+      Code.FAILED_PRECONDITION,
+      "The asset is unfinished, damaged or unreadable here.",
+      "Check it with `asset get`."),
+  ASSET_UNTRUSTED(
+      Code.FAILED_PRECONDITION,
+      "The asset is revoked, or lacks a required signature.",
+      "Sign it, or use another."),
+  SESSION_NOT_FOUND(Code.NOT_FOUND, "The lease session has ended.", "Open a new one."),
+  SETTINGS_UNUSABLE(
+      Code.FAILED_PRECONDITION,
+      "The image cannot read settings, or the saved ones are damaged.",
+      "Use an image with an init, or set `replace_settings`."),
+  DIRECTORY_IN_USE(
+      Code.FAILED_PRECONDITION,
+      "The directory holds another VM, or unsaved data.",
+      "Use a new directory.",
+      "vm"),
+  DIRECTORY_UNUSABLE(
+      Code.FAILED_PRECONDITION,
+      "The directory was replaced, is not writable, or holds no prepared set.",
+      "Prepare in another directory."),
+  FILE_NOT_FOUND(
+      Code.NOT_FOUND,
+      "A file or directory does not exist.",
+      "Write it, or correct its name.",
+      "file"),
+  FILE_UNREADABLE(
+      Code.FAILED_PRECONDITION,
+      "The agent cannot or may not copy a file.",
+      "Check its permissions and hard links.",
+      "file"),
+  FILE_NOT_LISTED(
+      Code.FAILED_PRECONDITION,
+      "The save leaves out a file that the VM needs.",
+      "Add it to `files` or `omit`.",
+      "file"),
+  FILE_INCOMPLETE(
+      Code.FAILED_PRECONDITION,
+      "A file is empty, truncated or has unexpected holes.",
+      "Write it again, or mark it as `diff` or `full`.",
+      "file"),
+  DIFF_UNUSABLE(
+      Code.FAILED_PRECONDITION,
+      "The diff does not have exactly the changes since the last save.",
+      "Take a full snapshot.",
+      "file"),
+  SNAPSHOT_INCONSISTENT(
+      Code.FAILED_PRECONDITION,
+      "Memory, state and disks are from different points in time.",
+      "Pause the guest, and take a full snapshot.",
+      "file"),
+  QUOTA_EXCEEDED(Code.RESOURCE_EXHAUSTED, "A quota is full.", "Delete data, or raise the quota."),
+  HOST_FULL(
+      Code.RESOURCE_EXHAUSTED,
+      "The host's disk, cache or queue of saves is full.",
+      "Free space, or wait for uploads."),
+  HOST_MISCONFIGURED(
+      Code.FAILED_PRECONDITION,
+      "The host lacks a tool, privilege or setting.",
+      "Run `doctor` there."),
+  STORE_NOT_OWNED(
+      Code.FAILED_PRECONDITION,
+      "The cluster is recovering, or another cluster owns its store.",
+      "Run `cluster health`."),
+  NOT_AN_AGENT(
+      Code.FAILED_PRECONDITION,
+      "A node received a call for an agent.",
+      "Call the agent of the VM's host."),
+  UPGRADE_NEEDED(
+      Code.FAILED_PRECONDITION, "A node or the format level is too old.", "Upgrade the cluster."),
+  NO_LEADER(Code.UNAVAILABLE, "The cluster has no leader.", "Retry."),
+  STOPPING(Code.UNAVAILABLE, "The node is stopping.", "Ask another node."),
+  OTHER_CLUSTER(
+      Code.UNAVAILABLE,
+      "The node belongs to another cluster than the agent.",
+      "Correct the agent's endpoints."),
+  COMPLETION_RUNNING(Code.UNAVAILABLE, "Another call is completing the same upload.", "Retry."),
+  PACKING_REFUSED(
+      Code.INVALID_ARGUMENT, "The node cannot read a packed chunk.", "Send plain chunks."),
+  BASE_UNREADABLE(
+      Code.FAILED_PRECONDITION,
+      "The node cannot read the base of an upload.",
+      "Send it without a base."),
+  CHECKSUM_MISMATCH(
+      Code.INVALID_ARGUMENT,
+      "The uploaded bytes have another digest than announced.",
+      "Upload them again."),
+  TOO_MANY_STREAMS(
+      Code.RESOURCE_EXHAUSTED, "The node is receiving as many uploads as it may.", "Retry."),
   /** Within a command: the connection or its handshake has failed. */
   NOT_CONNECTED,
   /** Within a command: it has sent plain text to a port with TLS. */
@@ -42,22 +199,48 @@ public enum ErrorReason {
   /** No reason, or one that only a newer program knows. */
   OTHER;
 
-  private static final Metadata.Key<String> TRAILER =
-      Metadata.Key.of("assetmanager-reason", Metadata.ASCII_STRING_MARSHALLER);
+  /** A value of any error of a save: "true" if the VMM's next diff would be rejected. */
+  public static final String FULL_SNAPSHOT_REQUIRED = "full_snapshot_required";
+
   private static final Metadata.Key<byte[]> SUBJECT =
       Metadata.Key.of("assetmanager-subject-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
   /** A longer text is no id, and might not fit into the trailers. */
   private static final int MAX_SUBJECT_CHARS = 512;
 
-  /** Returns a copy of the error that has this reason. */
+  private final Code usualCode;
+  final String meaning;
+  final String remedy;
+  final ImmutableList<String> keys;
+
+  /** For reasons that only our own programs act on. */
+  ErrorReason() {
+    this(Code.UNKNOWN, "", "");
+  }
+
+  ErrorReason(Code usualCode, String meaning, String remedy, String... keys) {
+    this.usualCode = usualCode;
+    this.meaning = meaning;
+    this.remedy = remedy;
+    this.keys = ImmutableList.copyOf(keys);
+  }
+
+  /** Returns a new error with this reason and its usual code. */
+  public StatusRuntimeException error(String message) {
+    return error(message, Map.of());
+  }
+
+  public StatusRuntimeException error(String message, Map<String, String> values) {
+    return addTo(usualCode.toStatus().withDescription(message).asRuntimeException(), values);
+  }
+
+  /** Returns a copy of the error that has this reason instead of any other. */
   public StatusRuntimeException addTo(StatusRuntimeException error) {
-    Metadata trailers = new Metadata();
-    if (error.getTrailers() != null) {
-      trailers.merge(error.getTrailers());
-    }
-    trailers.put(TRAILER, Ascii.toLowerCase(name()));
-    return error.getStatus().asRuntimeException(trailers);
+    return addTo(error, Map.of());
+  }
+
+  public StatusRuntimeException addTo(StatusRuntimeException error, Map<String, String> values) {
+    return ErrorInfos.with(error, name(), values);
   }
 
   /** Returns a copy of the error that has this reason, and the id that the error is about. */
@@ -78,7 +261,7 @@ public enum ErrorReason {
   }
 
   public static ErrorReason of(StatusRuntimeException error) {
-    String name = error.getTrailers() == null ? null : error.getTrailers().get(TRAILER);
+    String name = error.getTrailers() == null ? null : error.getTrailers().get(ErrorInfos.TRAILER);
     return name == null
         ? OlderNodeErrors.reason(error.getStatus())
         : Enums.getIfPresent(ErrorReason.class, Ascii.toUpperCase(name)).or(OTHER);

@@ -4,6 +4,7 @@ import com.google.common.base.Ascii;
 import com.google.common.base.Suppliers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Variant;
 import java.io.IOException;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -106,32 +108,41 @@ public record HostFacts(Map<String, String> values) {
   public List<Variant> fitting(String setId, Manifest manifest) {
     Map<String, Variant> byMonitor = new LinkedHashMap<>();
     List<String> reasons = new ArrayList<>();
+    Set<String> unmet = new TreeSet<>();
     for (Variant variant : manifest.getVariantsList()) {
-      List<String> differences = differences(variant);
+      Map<String, String> differences = differences(variant);
+      unmet.addAll(differences.keySet());
       reasons.add(
-          "variant " + (reasons.size() + 1) + " needs " + String.join(" and ", differences));
+          "variant "
+              + (reasons.size() + 1)
+              + " needs "
+              + String.join(" and ", differences.values()));
       if (differences.isEmpty() && !byMonitor.containsKey("")) {
         byMonitor.putIfAbsent(variant.getRequiresOrDefault(MONITOR, ""), variant);
       }
     }
     if (byMonitor.isEmpty()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.HOST_UNFIT.error(
           "set "
               + ApiErrors.quoted(setId)
               + " does not fit this host: "
-              + String.join("; ", reasons));
+              + String.join("; ", reasons),
+          Map.of("unmet", String.join(",", unmet)));
     }
     return List.copyOf(byMonitor.values());
   }
 
-  private List<String> differences(Variant variant) {
-    List<String> differences = new ArrayList<>();
-    new TreeMap<>(variant.getRequiresMap())
+  /** Describes the requirements that are not met, by their keys. */
+  public Map<String, String> differences(Variant variant) {
+    Map<String, String> differences = new TreeMap<>();
+    variant
+        .getRequiresMap()
         .forEach(
             (key, wanted) -> {
               String own = values.getOrDefault(key, key.equals(MONITOR) ? wanted : "");
               if (!own.equals(key.equals(ARCH) ? usualName(wanted) : wanted)) {
-                differences.add(
+                differences.put(
+                    key,
                     "%s %s (%s %s)"
                         .formatted(
                             key,

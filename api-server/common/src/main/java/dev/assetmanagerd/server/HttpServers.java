@@ -276,6 +276,7 @@ final class HttpServers {
             "assetmanager-leases",
             "assetmanager-offline",
             "assetmanager-outcome",
+            "assetmanager-reason",
             "assetmanager-replayed",
             "retry-after",
             "x-request-id");

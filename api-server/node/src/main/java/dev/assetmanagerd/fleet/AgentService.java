@@ -32,6 +32,7 @@ import dev.assetmanagerd.call.CallingHost;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -263,7 +264,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     } else {
       return;
     }
-    throw ApiErrors.failedPrecondition(
+    throw ErrorReason.UPGRADE_NEEDED.error(
         "asset_ids: asset %s is %s; upgrade this host's agent, which is too old to read it"
             .formatted(ApiErrors.quoted(found.asset().getId()), kind));
   }

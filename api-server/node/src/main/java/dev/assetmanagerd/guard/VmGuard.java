@@ -8,6 +8,7 @@ import dev.assetmanagerd.access.MethodRule;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
@@ -121,7 +122,7 @@ public record VmGuard(RegistryAccess registry, StoreOwnership ownership, boolean
             .refusal()
             .ifPresent(
                 why -> {
-                  throw ApiErrors.failedPrecondition(why);
+                  throw ErrorReason.STORE_NOT_OWNED.error(why);
                 });
       }
       if (confined.isEmpty() || judge(rules -> rules.surelyAllows(method, request))) {

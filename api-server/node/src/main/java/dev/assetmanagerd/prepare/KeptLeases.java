@@ -6,6 +6,7 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.AcquireLeases;
@@ -73,7 +74,7 @@ public final class KeptLeases {
     if (registry
         .readLinearizableAndWait(deadline, view -> view.leases().session(session))
         .isEmpty()) {
-      throw ApiErrors.notFound(
+      throw ErrorReason.SESSION_NOT_FOUND.error(
           CallHeaders.SESSION_NAME + ": there is no session " + ApiErrors.quoted(session));
     }
   }

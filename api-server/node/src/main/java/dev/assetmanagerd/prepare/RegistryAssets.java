@@ -10,6 +10,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.lease.WorkingLeases;
@@ -163,17 +164,21 @@ public final class RegistryAssets implements AssetSource {
       String quoted = '"' + id + '"';
       Asset asset =
           view.asset(id)
-              .orElseThrow(() -> ApiErrors.notFound(field + ": no asset has the id " + quoted));
+              .orElseThrow(
+                  () ->
+                      ErrorReason.ASSET_NOT_FOUND.error(field + ": no asset has the id " + quoted));
       if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
         String vm = view.snapshots().find(id).map(SnapshotRecord::getVm).orElse("");
         if (!vm.isEmpty()) {
-          throw ApiErrors.failedPrecondition(
-              "%s: the save %s of the VM \"%s\" has the status ASSET_STATUS_ERROR, because the store lacks its bytes; run \"store repair\", or go back with \"vm restore\""
-                  .formatted(field, quoted, vm));
+          throw ErrorReason.SAVE_DAMAGED.addTo(
+              ApiErrors.failedPrecondition(
+                  "%s: the save %s of the VM \"%s\" has the status ASSET_STATUS_ERROR, because the store lacks its bytes; run \"store repair\", or go back with \"vm restore\""
+                      .formatted(field, quoted, vm)),
+              Map.of("save_id", id));
         }
       }
       if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
-        throw ApiErrors.failedPrecondition(
+        throw ErrorReason.ASSET_UNUSABLE.error(
             field + ": " + AssetStates.notAvailable(id, asset.getStatus()));
       }
       if (!ids.add(id)) {
@@ -276,7 +281,7 @@ public final class RegistryAssets implements AssetSource {
     public void checkHeld() {
       Optional<Asset> deleted = held.taken(registry.deadline());
       if (deleted.isPresent()) {
-        throw ApiErrors.notFound(
+        throw ErrorReason.ASSET_NOT_FOUND.error(
             "asset_ids: asset "
                 + ApiErrors.quoted(deleted.get().getId())
                 + " was deleted by force while its file was put in place");

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.model.ChannelRules;
@@ -70,7 +71,7 @@ public final class RepeatedPrepare {
                       now.getStatus() != AssetStatus.ASSET_STATUS_DELETING
                           && now.getChecksum().equals(then.getChecksum()))
               .isEmpty()) {
-        throw ApiErrors.notFound(
+        throw ErrorReason.ASSET_NOT_FOUND.error(
             "asset_ids[%d]: the first call with this idempotency key got asset %s, which is deleted; send a new key"
                 .formatted(i, ApiErrors.quoted(then.getId())));
       }

@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobCompanion;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
@@ -111,7 +112,7 @@ public final class RootfsCompanion {
     try {
       return blobs.stat(location);
     } catch (InvalidLocationException e) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNUSABLE.error(
           "asset " + asset.getId() + ": its metadata cannot be used: " + e.getMessage());
     }
   }
@@ -139,7 +140,7 @@ public final class RootfsCompanion {
   }
 
   private static RuntimeException tooLarge(String name, long sizeBytes) {
-    return ApiErrors.failedPrecondition(
+    return ErrorReason.ASSET_UNUSABLE.error(
         name + " has " + sizeBytes + " bytes; at most " + MAX_BYTES + " are placed");
   }
 

@@ -11,6 +11,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
@@ -140,7 +141,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   public static GetSetResponse describe(RegistryView view, String field, String reference) {
     Asset set = AssetReads.found(view, field, AssetReads.resolved(view, field, reference));
     if (!SetContent.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
-      throw ApiErrors.notFound(
+      throw ErrorReason.ASSET_NOT_FOUND.error(
           field
               + ": asset "
               + ApiErrors.quoted(set.getId())

@@ -119,14 +119,18 @@ final class SnapshotFields {
                   + conflict.get()
                   + ". To keep this directory as a VM, use \"vm create NEW --directory DIR\"");
       throw command.getClaim() == 0 || command.getClaim() == vms.get(name).getClaim()
-          ? error
+          ? (command.getClaim() == 0 ? ErrorReason.NOT_OWNER : ErrorReason.CHANGED_MEANWHILE)
+              .addTo(error)
           : ErrorReason.CLAIM_REJECTED.addTo(error);
     }
     if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
         && view.snapshots().kept(name).size() >= SnapshotRequests.MAX_SAVES) {
-      throw ApiErrors.invalid(
-          "checkpoint",
-          "the VM keeps " + SnapshotRequests.MAX_SAVES + " saves; remove some checkpoints first");
+      throw ErrorReason.TOO_MANY_CHECKPOINTS.addTo(
+          ApiErrors.invalid(
+              "checkpoint",
+              "the VM keeps "
+                  + SnapshotRequests.MAX_SAVES
+                  + " saves; remove some checkpoints first"));
     }
     return CheckSnapshotResponse.newBuilder()
         .setConflict(conflict.orElse(""))

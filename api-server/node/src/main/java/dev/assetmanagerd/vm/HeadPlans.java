@@ -2,8 +2,10 @@ package dev.assetmanagerd.vm;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.VmRecord;
@@ -12,6 +14,7 @@ import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.SnapshotRows;
@@ -44,7 +47,7 @@ import java.util.stream.Stream;
  * disks. Each is a set of its own, so a VM's head is always its newest snapshot.
  */
 public record HeadPlans(VmViews vms, SignaturePolicy policy) {
-  public record Plan(CreateSetRequest set, NewHead head, List<String> warnings) {}
+  public record Plan(CreateSetRequest set, NewHead head, List<Warning> warnings) {}
 
   /** The content of a set, with the ids of its members. */
   private record Source(String id, Manifest manifest, SnapshotNote note) {}
@@ -54,10 +57,10 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     VmOptions given = VmRequests.options(request);
     String from = Fields.idChannelOrVm("from", request.getFrom());
     if (vms.rows().live(request.getName()).isPresent()) {
-      throw ApiErrors.alreadyExists(
+      throw ErrorReason.VM_EXISTS.error(
           "name: the VM " + ApiErrors.quoted(request.getName()) + " exists");
     }
-    List<String> warnings = new ArrayList<>();
+    List<Warning> warnings = new ArrayList<>();
     String other = Fields.vmOf(from).orElse(null);
     if (other != null) {
       VmRecord record = vms.live("from", other);
@@ -68,7 +71,10 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         from = vms.checkpoint("checkpoint", other, request.getCheckpoint());
       } else if (VmRows.busy(other, record).isPresent()) {
         warnings.add(
-            "the VM " + ApiErrors.quoted(other) + " is in use; the fork has its last durable save");
+            WarningReason.SOURCE_IN_USE.of(
+                "the VM "
+                    + ApiErrors.quoted(other)
+                    + " is in use; the fork has its last durable save"));
       }
     }
     Source source = trusted("from", from);
@@ -103,15 +109,18 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     var unused = vms.live("name", name);
     Source head = source("name", "vm:" + name);
     if (!head.id().equals(headId)) {
-      throw ApiErrors.unavailable(
-          "name: the VM " + ApiErrors.quoted(name) + " has just been saved; try again");
+      throw ErrorReason.CHANGED_MEANWHILE.addTo(
+          ApiErrors.unavailable(
+              "name: the VM " + ApiErrors.quoted(name) + " has just been saved; try again"));
     }
     List<String> memory = FileRole.monitorFiles(head.manifest().getVariants(0), head.note());
-    List<String> warnings =
+    List<Warning> warnings =
         new ArrayList<>(
             memory.isEmpty()
                 ? List.of()
-                : List.of("the VM loses its memory, and will boot as if after a power cut"));
+                : List.of(
+                    WarningReason.MEMORY_DROPPED.of(
+                        "the VM loses its memory, and will boot as if after a power cut")));
     Manifest.Builder manifest = head.manifest().toBuilder();
     for (Variant.Builder variant : manifest.getVariantsBuilderList()) {
       List<SetFile> files =
@@ -149,7 +158,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
   }
 
   /** The VM keeps its volumes, and its other own files for which the image has no replacement. */
-  private Manifest withImage(String reference, Variant old, FileUses uses, List<String> warnings) {
+  private Manifest withImage(String reference, Variant old, FileUses uses, List<Warning> warnings) {
     Source image = trusted("image", Fields.idOrChannel("image", reference));
     if (!FileRole.monitorFiles(image.manifest().getVariants(0), image.note()).isEmpty()) {
       throw ApiErrors.invalid(
@@ -175,8 +184,10 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
       }
       if (!file.getEmpty()) {
         warnings.add(
-            ApiErrors.quoted(name)
-                + " belongs to the old image, so the VM loses what it has written there");
+            WarningReason.DISK_REPLACED.of(
+                ApiErrors.quoted(name)
+                    + " belongs to the old image, so the VM loses what it has written there",
+                Map.of("file", name)));
       }
       // An empty disk of the image does not undo a growth.
       long bytes = Math.max(file.getSizeBytes(), file.getExtendToBytes());
@@ -214,7 +225,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
   }
 
   private Plan replacing(
-      String name, Source source, String verb, EditVm edit, List<String> warnings) {
+      String name, Source source, String verb, EditVm edit, List<Warning> warnings) {
     SnapshotRows snapshots = vms.view().snapshots();
     String former = snapshots.newest(name).orElseThrow();
     String text = snapshots.find(former).orElseThrow().getNote().getCheckpoint();
@@ -226,7 +237,10 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         NewHead.newBuilder().setCheckpoint(text).setEdit(edit).build(),
         Stream.concat(
                 warnings.stream(),
-                Stream.of("the former head stays as the checkpoint " + ApiErrors.quoted(text)))
+                Stream.of(
+                    WarningReason.CHECKPOINT_KEPT.of(
+                        "the former head stays as the checkpoint " + ApiErrors.quoted(text),
+                        Map.of("checkpoint", text, "save_id", former))))
             .toList());
   }
 
@@ -259,7 +273,7 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         RegistryAssets.found(vms.view(), vms.view().asset(source.id()).orElseThrow())
             .refusalBy(policy);
     if (!refusal.isEmpty()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNTRUSTED.error(
           field + ": set " + ApiErrors.quoted(source.id()) + ": " + refusal);
     }
     return source;

@@ -2,6 +2,7 @@ package dev.assetmanagerd.vm;
 
 import com.google.common.collect.Comparators;
 import com.google.protobuf.Message;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
@@ -10,6 +11,8 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.VmErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EditVm;
@@ -22,7 +25,9 @@ import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.OwnershipTokens;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
@@ -49,6 +54,7 @@ import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Clock;
@@ -79,7 +85,7 @@ public record VmService(
 
   /** Changes a VM, and returns warnings. */
   private interface Change {
-    List<String> make(CallScope scope, String name) throws IOException;
+    List<Warning> make(CallScope scope, String name) throws IOException;
   }
 
   @Override
@@ -122,7 +128,7 @@ public record VmService(
         (scope, name) -> {
           EditVm edit = read(vms -> edit(vms, request));
           if (request.getImage().isEmpty() && request.getDiskBytesCount() == 0) {
-            return propose(scope, Command.newBuilder().setEditVm(edit));
+            return propose(scope, request, Command.newBuilder().setEditVm(edit));
           }
           awaitRelease(name);
           notes.requireResumable(name);
@@ -186,13 +192,14 @@ public record VmService(
           if (request.getForce()) {
             return propose(
                 scope,
+                request,
                 Command.newBuilder()
                     .setForceRelease(this.<ForceRelease>read(vms -> forceRelease(vms, request))));
           }
           awaitRelease(name);
           Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
           if (busy.isPresent()) {
-            throw ApiErrors.failedPrecondition("name: " + busy.get());
+            throw ErrorReason.VM_OWNED.error("name: " + busy.get());
           }
           return List.of();
         });
@@ -213,7 +220,7 @@ public record VmService(
     // At this format level the command cannot carry the preconditions, so check them just before.
     Optional<String> otherOwner = VmRows.otherOwner(command, vms.rows().get(request.getName()));
     if (otherOwner.isPresent()) {
-      throw ApiErrors.failedPrecondition("name: " + otherOwner.get());
+      throw ErrorReason.VM_OWNED.error("name: " + otherOwner.get());
     }
     return command.toBuilder().clearOwnershipToken().clearDirectory().build();
   }
@@ -233,6 +240,7 @@ public record VmService(
           }
           return propose(
               scope,
+              request,
               request.getErase()
                   ? eraser.command(request)
                   : Command.newBuilder()
@@ -249,7 +257,9 @@ public record VmService(
         response,
         (scope, name) ->
             propose(
-                scope, Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
+                scope,
+                request,
+                Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
   }
 
   @Override
@@ -266,6 +276,7 @@ public record VmService(
           request.getSnapshotIdsList().forEach(id -> Fields.id("snapshot_ids", id));
           return propose(
               scope,
+              request,
               Command.newBuilder()
                   .setImportVm(
                       ImportVm.newBuilder()
@@ -277,7 +288,7 @@ public record VmService(
 
   @Override
   public void getVm(GetVmRequest request, StreamObserver<VmResponse> response) {
-    List<String> doubts = doubts();
+    List<Warning> doubts = doubts();
     Answers.answer(
         request,
         response,
@@ -286,20 +297,14 @@ public record VmService(
                 scope,
                 registry.deadline(),
                 view -> {
-                  VmRecord vm = views(view).live("name", Fields.id("name", asked.getName()));
-                  return VmResponse.newBuilder()
-                      .setVm(views(view).describe(asked.getName()))
-                      .addAllWarnings(doubts)
-                      .addAllWarnings(view.erasures().survival(asked.getName()).stream().toList())
-                      .addAllWarnings(
-                          vm.getDiverged() ? List.of(VmText.diverged(asked.getName())) : List.of())
+                  return Warnings.add(views(view).get(Fields.id("name", asked.getName())), doubts)
                       .build();
                 }));
   }
 
   @Override
   public void listVms(ListVmsRequest request, StreamObserver<ListVmsResponse> response) {
-    List<String> doubts = doubts();
+    List<Warning> doubts = doubts();
     Answers.answer(
         request,
         response,
@@ -307,11 +312,11 @@ public record VmService(
             registry.read(
                 scope,
                 registry.deadline(),
-                view -> views(view).list(asked).toBuilder().addAllWarnings(doubts).build()));
+                view -> Warnings.add(views(view).list(asked).toBuilder(), doubts).build()));
   }
 
-  private List<String> doubts() {
-    return notes.ownership().refusal().stream().toList();
+  private List<Warning> doubts() {
+    return notes.ownership().refusal().map(WarningReason.STORE_NOT_OWNED::of).stream().toList();
   }
 
   @Override
@@ -341,13 +346,18 @@ public record VmService(
           scope.asksFor(request);
           notes.refresh(name);
           Optional<Outcome> before = registry.replayed(scope, registry.deadline());
-          List<String> warnings =
-              new ArrayList<>(
-                  before.isPresent()
-                      ? before.get().getVmChanged().getWarningsList()
-                      : change.make(scope, name));
+          List<Warning> warnings = new ArrayList<>();
+          try {
+            warnings.addAll(
+                before.isPresent() ? warningsOf(request, before.get()) : change.make(scope, name));
+          } catch (StatusRuntimeException e) {
+            throw ErrorReason.of(e) == ErrorReason.VM_OWNED ? withOwner(e, request, name) : e;
+          }
           if (movesNoBytes(request)) {
-            notes.awaitBriefly(name).ifPresent(warnings::add);
+            notes
+                .awaitBriefly(name)
+                .map(WarningReason.RECOVERY_RECORD_DELAYED::of)
+                .ifPresent(warnings::add);
           } else {
             notes.await(name);
           }
@@ -356,9 +366,8 @@ public record VmService(
           }
           return read(
               vms ->
-                  VmResponse.newBuilder()
-                      .setVm(vms.describe(name).clearSaves())
-                      .addAllWarnings(warnings)
+                  Warnings.add(
+                          VmResponse.newBuilder().setVm(vms.describe(name).clearSaves()), warnings)
                       .build());
         });
   }
@@ -371,17 +380,43 @@ public record VmService(
             && update.getDiskBytesCount() == 0);
   }
 
-  private List<String> propose(CallScope scope, Command.Builder command) {
-    return registry
-        .proposeAndWait(scope, scope.keyed(command), registry.deadline())
-        .getVmChanged()
-        .getWarningsList();
+  private List<Warning> propose(CallScope scope, Message request, Command.Builder command) {
+    return warningsOf(
+        request, registry.proposeAndWait(scope, scope.keyed(command), registry.deadline()));
+  }
+
+  /** Outcomes are stored without reasons, but each command has only one kind of warning. */
+  private static List<Warning> warningsOf(Message request, Outcome outcome) {
+    WarningReason reason = WarningReason.OWNER_ABANDONED;
+    if (request instanceof UpdateVmRequest) {
+      reason = WarningReason.OPTIONS_NOT_KEPT;
+    } else if (request instanceof UndeleteVmRequest) {
+      reason = WarningReason.SAVE_NOT_UNDELETED;
+    }
+    return reason.ofAll(outcome.getVmChanged().getWarningsList());
+  }
+
+  /** A rejection says only that the VM is not free. */
+  private StatusRuntimeException withOwner(
+      StatusRuntimeException error, Message request, String name) {
+    VmRecord vm = read(vms -> vms.rows().get(name));
+    if (request instanceof ReleaseVmRequest release) {
+      if (vm.hasOwner()
+          && !OwnershipTokens.permits(
+              release.getOwnershipToken(), vm.getClaim(), vm.getOwner().getRun())) {
+        return ErrorReason.STALE_TOKEN.addTo(error);
+      }
+      if (release.getForce()) {
+        return ErrorReason.NOT_OWNER.addTo(error, VmErrors.values(vm.getOwner()));
+      }
+    }
+    return VmErrors.busy(error, vm.getOwner(), VmRows.pending(vm));
   }
 
   /**
    * @param source the set or channel that the head is made from; may be empty
    */
-  private List<String> addHead(
+  private List<Warning> addHead(
       CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
       throws IOException {
     HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
@@ -425,7 +460,7 @@ public record VmService(
   }
 
   private static RuntimeException notAnAgent() {
-    return ApiErrors.failedPrecondition(
+    return ErrorReason.NOT_AN_AGENT.error(
         "this is a node; call the agent of the VM's host (port 8093)");
   }
 }

@@ -7,12 +7,16 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.VmErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.VmRows;
@@ -26,6 +30,7 @@ import dev.assetmanagerd.vm.v1.Save;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmOptions;
+import dev.assetmanagerd.vm.v1.VmResponse;
 import java.util.List;
 import java.util.Map;
 
@@ -40,7 +45,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
 
   VmRows rows() {
     if (!view.has(Feature.VMS)) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.UPGRADE_NEEDED.error(
           "VMs need format level %d, and the cluster is at level %d; run `cluster upgrade`"
               .formatted(Feature.VMS.level(), view.formatLevel()));
     }
@@ -48,9 +53,19 @@ public record VmViews(RegistryView view, long nowSeconds) {
   }
 
   VmRecord live(String field, String name) {
-    return rows()
-        .live(name)
-        .orElseThrow(() -> ApiErrors.notFound(field + ": " + VmText.unknown(name)));
+    return rows().live(name).orElseThrow(() -> VmErrors.unknown(field, name));
+  }
+
+  /** Answers GetVm. */
+  VmResponse.Builder get(String name) {
+    boolean diverged = live("name", name).getDiverged();
+    VmResponse.Builder response = VmResponse.newBuilder().setVm(describe(name));
+    view.erasures()
+        .survival(name)
+        .ifPresent(text -> Warnings.add(response, WarningReason.ERASURE_INCOMPLETE.of(text)));
+    return diverged
+        ? Warnings.add(response, WarningReason.VM_DIVERGED.of(VmText.diverged(name)))
+        : response;
   }
 
   /** Describes a VM that has a record, with all its saves. */
@@ -169,7 +184,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
                             .equals(text))
                 .toList();
     if (ids.isEmpty()) {
-      throw ApiErrors.notFound(
+      throw ErrorReason.CHECKPOINT_NOT_FOUND.error(
           "%s: the VM %s has no checkpoint or save %s"
               .formatted(field, ApiErrors.quoted(name), ApiErrors.quoted(text)));
     }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.connect;
 
 import com.google.protobuf.Descriptors;
 import com.google.protobuf.TypeRegistry;
+import com.google.rpc.ErrorInfo;
 import io.grpc.ServerServiceDefinition;
 import io.netty.util.internal.PlatformDependent;
 import java.time.Duration;
@@ -27,7 +28,8 @@ public final class RpcHttpServiceBuilder {
       Math.min(Runtime.getRuntime().maxMemory() / 8, PlatformDependent.maxDirectMemory() / 4);
 
   private final Map<String, RpcMethod> methods = new LinkedHashMap<>();
-  private final TypeRegistry.Builder types = TypeRegistry.newBuilder();
+  private final TypeRegistry.Builder types =
+      TypeRegistry.newBuilder().add(ErrorInfo.getDescriptor());
   private final Set<String> keepUnknown = new HashSet<>();
   private final Set<String> earlyHeaders = new HashSet<>();
   private int maxMessageBytes = DEFAULT_MAX_MESSAGE_BYTES;

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.connect;
 
 import com.google.protobuf.Message;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.model.Warnings;
 import io.grpc.Attributes;
 import io.grpc.Context;
 import io.grpc.Contexts;
@@ -10,6 +12,8 @@ import io.grpc.SecurityLevel;
 import io.grpc.ServerCall;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -232,12 +236,20 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   private void write(Status status, Metadata trailers) {
     parts.unsent().add(1); // the outcome waits for the client, too
     try {
-      parts.writer().close(status, trailers);
+      parts.writer().close(status, withReason(status, trailers));
     } catch (RuntimeException unwritable) {
       logger.error("{}: the response cannot be written", name(), unwritable);
       parts.writer().response().abort(unwritable);
     }
     stopReading();
+  }
+
+  /** Only this class sees every error of a call, including those of decoding and access control. */
+  private Metadata withReason(Status status, Metadata trailers) {
+    return status.isOk() || !Warnings.haveReasons(parts.method().schema().getOutputType())
+        ? trailers
+        : Objects.requireNonNull(
+            ErrorInfos.with(status.asRuntimeException(trailers), Map.of()).getTrailers());
   }
 
   private void responseEnded(@Nullable Throwable cause) {

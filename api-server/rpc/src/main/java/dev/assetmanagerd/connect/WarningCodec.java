@@ -1,10 +1,12 @@
 package dev.assetmanagerd.connect;
 
-import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import io.grpc.StatusException;
 import java.util.List;
+import java.util.Map;
 
 /** Names the unknown fields of a JSON request in the warnings of its response. For one call. */
 final class WarningCodec implements MessageCodec {
@@ -39,10 +41,13 @@ final class WarningCodec implements MessageCodec {
 
   @Override
   public byte[] encode(Message message) throws StatusException {
-    FieldDescriptor warnings = message.getDescriptorForType().findFieldByName(WARNINGS);
+
     Message.Builder response = message.toBuilder();
     for (String path : unknown) {
-      response.addRepeatedField(warnings, "this server does not know the field \"" + path + '"');
+      Warnings.add(
+          response,
+          WarningReason.UNKNOWN_FIELD.of(
+              "this server does not know the field \"" + path + '"', Map.of("field", path)));
     }
     return codec.encode(response.build());
   }

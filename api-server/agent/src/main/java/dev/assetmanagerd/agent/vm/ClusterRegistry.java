@@ -3,8 +3,8 @@ package dev.assetmanagerd.agent.vm;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.cluster.Nodes;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
@@ -40,7 +40,7 @@ record ClusterRegistry(Cluster cluster, OfflineAnswers offline) implements Owner
       return Cluster.await(call);
     } catch (StatusRuntimeException e) {
       throw e.getStatus().getCode() == Status.Code.UNIMPLEMENTED
-          ? ApiErrors.failedPrecondition(
+          ? ErrorReason.UPGRADE_NEEDED.error(
               "the node runs an older program, which does not support VMs; upgrade the"
                   + " cluster")
           : e;

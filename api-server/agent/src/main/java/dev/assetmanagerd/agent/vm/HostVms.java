@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
@@ -22,6 +23,8 @@ import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.VmRequests;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.storage.place.Placement;
@@ -216,10 +219,10 @@ public final class HostVms {
     SaveVmResponse.Builder response =
         SaveVmResponse.newBuilder()
             .setSaveId(entry.getToken())
-            .setOwnershipToken(OwnershipTokens.ofRun(entry.getSet().getClaim(), entry.getRun()))
-            .addAllWarnings(entry.getResponse().getWarningsList());
+            .setOwnershipToken(OwnershipTokens.ofRun(entry.getSet().getClaim(), entry.getRun()));
+    Warnings.add(response, Warnings.of(entry.getResponse()));
     if (request.getRelease()) {
-      schedule.announceRelease(name).ifPresent(response::addWarnings);
+      schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
     } else {
       schedule.sendSoon(name);
     }
@@ -257,12 +260,8 @@ public final class HostVms {
         found
             .filter(Ownership::isHeld)
             .orElseThrow(() -> OwnerErrors.notOwner(name, "this host has released it"));
-    Optional<String> mismatch =
-        Runs.mismatch(
-            claim, request.getDirectory(), VmRequests.ownershipToken(request.getOwnershipToken()));
-    if (mismatch.isPresent()) {
-      throw OwnerErrors.notOwner(name, mismatch.get());
-    }
+    Runs.requireRun(
+        claim, request.getDirectory(), VmRequests.ownershipToken(request.getOwnershipToken()));
     ownership.requireOwn(claim);
     return claim.getDisputed() ? ownership.verify(claim).orElseThrow(() -> notOwner(name)) : claim;
   }
@@ -274,7 +273,9 @@ public final class HostVms {
     }
     Vm vm = waits.get(name).getVm();
     return OwnerErrors.notOwner(
-        name, vm.hasOwner() ? "its owner is " + VmText.owner(vm.getOwner()) : "it has no owner");
+        name,
+        vm.hasOwner() ? "its owner is " + VmText.owner(vm.getOwner()) : "it has no owner",
+        vm.getOwner());
   }
 
   public VmResponse await(AwaitVmRequest request) throws IOException {
@@ -301,20 +302,24 @@ public final class HostVms {
       return response;
     }
     VmResponse.Builder response = released.get().toBuilder();
-    schedule.announceRelease(name).ifPresent(response::addWarnings);
+    schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
     if (host.claims().find(name).filter(claim -> !Ownership.isHeld(claim)).isEmpty()) {
       response.getVmBuilder().setState("free");
     }
     return response.build();
   }
 
-  private List<String> unsavedChanges(Claim claim) throws IOException {
+  private List<Warning> unsavedChanges(Claim claim) throws IOException {
     Optional<DirectoryRecord> owner = host.directories().current(claim.getDirectory());
     List<String> files = owner.isPresent() ? host.directories().unsaved(owner.get()) : List.of();
     return files.stream()
         .map(
             file ->
-                "the changes to " + ApiErrors.quoted(file) + " since the last save are discarded")
+                WarningReason.CHANGES_DISCARDED.of(
+                    "the changes to "
+                        + ApiErrors.quoted(file)
+                        + " since the last save are discarded",
+                    Map.of("file", file)))
         .toList();
   }
 
@@ -337,7 +342,7 @@ public final class HostVms {
               .filter(DirectoryRecord::hasPrepared)
               .orElseThrow(
                   () ->
-                      ApiErrors.failedPrecondition(
+                      ErrorReason.DIRECTORY_UNUSABLE.error(
                           "directory: this agent has prepared no set there; publish its files with \"set publish\", and create the VM from that snapshot"));
       for (Claim other : host.claims().all()) {
         if (other.getDirectory().getInstance().equals(record.getInstance())) {
@@ -361,7 +366,9 @@ public final class HostVms {
     } catch (PlacementException e) {
       throw VmDirectory.refused("directory", e);
     } catch (NoSuchFileException e) {
-      throw ApiErrors.notFound("directory: " + e.getFile() + " does not exist");
+      throw ErrorReason.FILE_NOT_FOUND.error(
+          "directory: " + e.getFile() + " does not exist",
+          Map.of("file", String.valueOf(e.getFile())));
     } finally {
       schedule.sendNow(name);
     }
@@ -376,8 +383,8 @@ public final class HostVms {
     }
     // The cluster names only the pending saves that this host has already reported.
     String named = String.join(" ", response.getWarningsList());
-    return response.toBuilder()
-        .addAllWarnings(
+    return Warnings.add(
+            response.toBuilder(),
             snapshots.journal().pendingOf(name).stream()
                 .filter(save -> !named.contains(save.getSet().getId()))
                 .map(VmWaits::leftBehind)

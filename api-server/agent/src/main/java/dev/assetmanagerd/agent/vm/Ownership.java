@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.vm.ClaimProtocol.Standing;
 import dev.assetmanagerd.agent.vm.ClaimProtocol.Verdict;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.vm.v1.HostState;
@@ -95,7 +96,7 @@ final class Ownership {
   }
 
   static StatusRuntimeException neverSaved(String name) {
-    return ApiErrors.failedPrecondition(
+    return ErrorReason.VM_NEVER_SAVED.error(
         "name: the VM "
             + ApiErrors.quoted(name)
             + " was created from a directory, and has no save yet");

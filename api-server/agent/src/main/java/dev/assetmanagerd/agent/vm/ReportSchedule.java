@@ -3,9 +3,11 @@ package dev.assetmanagerd.agent.vm;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.vm.VmReports.Result;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.model.WarningReason;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.Optional;
@@ -65,13 +67,14 @@ record ReportSchedule(
    * Waits until the cluster knows that a VM is being released. From then on, a prepare on another
    * host gets a retryable error. Returns a warning if that has failed.
    */
-  Optional<String> announceRelease(String name) {
+  Optional<Warning> announceRelease(String name) {
     return sendWithin(name, RELEASE_WAIT)
         ? Optional.empty()
         : Optional.of(
-            "the cluster does not know of the release yet; run \"vm wait "
-                + name
-                + "\" here before you prepare the VM on another host");
+            WarningReason.RELEASE_UNANNOUNCED.of(
+                "the cluster does not know of the release yet; run \"vm wait "
+                    + name
+                    + "\" here before you prepare the VM on another host"));
   }
 
   private boolean sendWithin(String name, Duration wait) {

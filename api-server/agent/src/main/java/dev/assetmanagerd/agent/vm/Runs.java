@@ -3,14 +3,18 @@ package dev.assetmanagerd.agent.vm;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.model.OwnershipTokens;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmResponse;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -63,7 +67,7 @@ record Runs(Ownership ownership, AnsweredCalls calls, String bootId) {
    * @return empty if this host has no claim, and the call is not a replay
    */
   Optional<VmResponse> release(
-      CallScope scope, ReleaseVmRequest request, Ownership.Step<Claim, List<String>> unsaved)
+      CallScope scope, ReleaseVmRequest request, Ownership.Step<Claim, List<Warning>> unsaved)
       throws IOException {
     String name = request.getName();
     return ownership.with(
@@ -84,12 +88,8 @@ record Runs(Ownership ownership, AnsweredCalls calls, String bootId) {
           VmResponse.Builder response =
               VmResponse.newBuilder().setVm(Vm.newBuilder().setName(name).setState("releasing"));
           if (Ownership.isHeld(claim)) {
-            Optional<String> mismatch =
-                mismatch(claim, request.getDirectory(), request.getOwnershipToken());
-            if (mismatch.isPresent()) {
-              throw OwnerErrors.notOwner(name, mismatch.get());
-            }
-            response.addAllWarnings(unsaved.run(claim));
+            requireRun(claim, request.getDirectory(), request.getOwnershipToken());
+            Warnings.add(response, unsaved.run(claim));
           }
           rememberRelease(scope, request, Ownership.tokenOf(claim), response.build());
           ownership.release(claim);
@@ -114,21 +114,32 @@ record Runs(Ownership ownership, AnsweredCalls calls, String bootId) {
     return Ownership.isHeld(claim) && Ownership.tokenOf(claim).equals(call.getOwnershipToken());
   }
 
+  static void requireRun(Claim claim, String directory, String token) {
+    mismatch(claim, directory, token)
+        .ifPresent(
+            error -> {
+              throw error;
+            });
+  }
+
   /** Says why a claim is not the run that a caller has named. Both preconditions may be empty. */
-  static Optional<String> mismatch(Claim claim, String directory, String token) {
+  static Optional<StatusRuntimeException> mismatch(Claim claim, String directory, String token) {
     String owner = claim.getDirectory().getPath();
     if (!directory.isEmpty()
         && !Path.of(Fields.text("directory", directory, Fields.MAX_LOCATION_CHARS))
             .equals(Path.of(owner))) {
-      return Optional.of("its owner is the directory \"" + owner + '"');
+      return Optional.of(
+          OwnerErrors.notOwner(
+              claim.getName(),
+              "its owner is the directory \"" + owner + '"',
+              OwnerErrors.ownerOf(claim)));
     }
-    return OwnershipTokens.permits(token, claim.getId(), claim.getRun())
-        ? Optional.empty()
-        : Optional.of(
-            "the ownership_token "
-                + ApiErrors.quoted(token)
-                + " is not that of its current run in \""
-                + owner
-                + '"');
+    if (OwnershipTokens.permits(token, claim.getId(), claim.getRun())) {
+      return Optional.empty();
+    }
+    String why =
+        "the ownership_token %s is not that of its current run in \"%s\""
+            .formatted(ApiErrors.quoted(token), owner);
+    return Optional.of(ErrorReason.STALE_TOKEN.addTo(OwnerErrors.notOwner(claim.getName(), why)));
   }
 }

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.agent.vm;
 
 import dev.assetmanagerd.api.v1.VmSettings;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.manifest.SettingsFile;
@@ -39,7 +39,7 @@ record SettingsMerge(
     Optional<byte[]> file = saved(saveId);
     Optional<VmSettings> saved = file.flatMap(SettingsFile::read);
     if (placed.isEmpty() && file.isPresent() && saved.isEmpty()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.SETTINGS_UNUSABLE.error(
           "settings: the VM's saved "
               + SettingsFile.NAME
               + " is damaged or was edited, so nothing can be merged with it; give all settings again, with --replace-settings");

@@ -8,14 +8,19 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Disk;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.VmErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.place.PlacementException;
@@ -24,7 +29,9 @@ import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -47,6 +54,7 @@ final class VmPlacement {
   private final CallScope scope = CallScope.current();
   private final PrepareAssetsRequest.Builder prepare;
   private final PrepareVmResponse.Builder response = PrepareVmResponse.newBuilder();
+  private final List<Warning> warnings = new ArrayList<>();
   private boolean newClaim;
 
   /** Refuses a bad request before anything is claimed. */
@@ -102,7 +110,7 @@ final class VmPlacement {
             .find(request.getTargetPath())
             .orElseThrow(
                 () ->
-                    ApiErrors.failedPrecondition(
+                    ErrorReason.DIRECTORY_UNUSABLE.error(
                         "target_path: another process removed the files while they were being prepared"));
     host.directories().flush(record);
     if (!Answers.isAwaited()) {
@@ -123,8 +131,9 @@ final class VmPlacement {
             FileRole.monitorFiles(set.getVariant(), set.getInfo().getNote()).isEmpty()
                 ? "boot"
                 : "resume")
-        .putAllFilePaths(placed.getFilePathsMap())
-        .addAllWarnings(placed.getWarningsList());
+        .putAllFilePaths(placed.getFilePathsMap());
+    warnings.addAll(Warnings.of(placed));
+    Warnings.add(response, warnings);
     return record;
   }
 
@@ -171,7 +180,7 @@ final class VmPlacement {
             .find(token)
             .filter(save -> save.getDamaged() && !save.hasDurable())
             .isPresent()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.DIRECTORY_IN_USE.error(
           "target_path: this directory has the only intact files of the damaged save %s. Use a new directory, or keep these files with \"vm create NAME --directory\""
               .formatted(ApiErrors.quoted(target.getLast().getId())));
     }
@@ -193,19 +202,21 @@ final class VmPlacement {
       target.ifPresent(record -> requireNoLastCopy(record, claim));
 
       if (Ownership.isHeld(claim)) {
-        response.addWarnings(
-            "the owner \""
-                + claim.getDirectory().getPath()
-                + "\" is gone or empty; what the VM wrote there after its last save is discarded");
+        warnings.add(
+            WarningReason.CHANGES_DISCARDED.of(
+                "the owner \""
+                    + claim.getDirectory().getPath()
+                    + "\" is gone or empty; what the VM wrote there after its last save is discarded"));
       }
     } else if (!owner.equals(target)
         || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.VM_OWNED.error(
           "name: the VM %s is not free: its owner is the directory %s on this host. Run \"vm save %3$s --release\" first, or \"vm release %3$s\" to discard what it has written since its last save"
               .formatted(
                   ApiErrors.quoted(claim.getName()),
                   '"' + owner.get().getPath() + '"',
-                  claim.getName()));
+                  claim.getName()),
+          VmErrors.values(OwnerErrors.ownerOf(claim)));
     }
     return owner.isPresent();
   }
@@ -215,8 +226,9 @@ final class VmPlacement {
       if (Ownership.isHeld(other)
           && !other.getName().equals(name)
           && other.getDirectory().getInstance().equals(record.getInstance())) {
-        throw ApiErrors.failedPrecondition(
-            field + ": is the owner of the VM " + ApiErrors.quoted(other.getName()));
+        throw ErrorReason.DIRECTORY_IN_USE.error(
+            field + ": is the owner of the VM " + ApiErrors.quoted(other.getName()),
+            Map.of("vm", other.getName()));
       }
     }
   }
@@ -238,12 +250,17 @@ final class VmPlacement {
       if (own.isEmpty()) {
         prepare.addDisks(disk);
         if (resumes && !disk.hasShared()) {
-          response.addWarnings(
-              "the VM resumes, so it sees the new disk " + name + " only at its next boot");
+          warnings.add(
+              WarningReason.NEEDS_BOOT.of(
+                  "the VM resumes, so it sees the new disk " + name + " only at its next boot",
+                  Map.of("file", disk.getName())));
         }
       } else if (Math.max(disk.getEmptyBytes(), disk.getExtendToBytes())
           > Math.max(own.get().getSizeBytes(), own.get().getExtendToBytes())) {
-        response.addWarnings(name + " keeps its data and its size; \"vm update\" enlarges it");
+        warnings.add(
+            WarningReason.DISK_NOT_GROWN.of(
+                name + " keeps its data and its size; \"vm update\" enlarges it",
+                Map.of("file", disk.getName())));
       }
     }
   }

@@ -6,18 +6,24 @@ import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.VmErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.VmRequests;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.io.IOException;
+import java.util.Map;
 import java.util.Optional;
 
 /** Waits for the saves and releases of VMs. Thread-safe; blocks. */
@@ -42,14 +48,16 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
       var unused = get(name); // fails in an outage, before the release counts as sent
       reports.sendWhenIdle(name);
     }
-    return confirmed(get(name)).toBuilder()
-        .addAllWarnings(leftover.map(VmWaits::leftBehind).stream().toList())
+    return Warnings.add(
+            confirmed(get(name)).toBuilder(), leftover.map(VmWaits::leftBehind).stream().toList())
         .build();
   }
 
-  static String leftBehind(Publication save) {
-    return "the save \"%1$s\" of a deleted VM stays on this host until you run \"vm discard %1$s\""
-        .formatted(save.getSet().getId());
+  static Warning leftBehind(Publication save) {
+    return WarningReason.SAVE_LEFT_BEHIND.of(
+        "the save \"%1$s\" of a deleted VM stays on this host until you run \"vm discard %1$s\""
+            .formatted(save.getSet().getId()),
+        Map.of("save_id", save.getSet().getId()));
   }
 
   private Optional<Claim> claim(String name) throws IOException {
@@ -69,14 +77,19 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
     Vm vm = response.getVm();
     Optional<Claim> claim = claim(vm.getName());
     if (vm.getHead().getDamaged()) {
-      throw ApiErrors.dataLoss(
-          "name: the store has lost bytes of the save " + ApiErrors.quoted(vm.getHead().getId()));
+      throw ErrorReason.SAVE_DAMAGED.addTo(
+          ApiErrors.dataLoss(
+              "name: the store has lost bytes of the save "
+                  + ApiErrors.quoted(vm.getHead().getId())),
+          Map.of("save_id", vm.getHead().getId()));
     }
     if (vm.getOwner().getReleasing() && claim.filter(Ownership::isHeld).isEmpty()) {
-      throw ApiErrors.unchanged(
-          "name: the release of the VM by "
-              + VmText.owner(vm.getOwner())
-              + " is under way; call again");
+      throw ErrorReason.VM_RELEASING.addTo(
+          ApiErrors.unchanged(
+              "name: the release of the VM by "
+                  + VmText.owner(vm.getOwner())
+                  + " is under way; call again"),
+          VmErrors.values(vm.getOwner()));
     }
     if (!vm.hasOwner() || claim.filter(own -> !ownership.isInDoubt(own)).isPresent()) {
       return response;
@@ -88,9 +101,11 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
         .journal()
         .latest(entry -> entry.getSave().getName().equals(vm.getName()))
         .isEmpty()) {
-      throw ApiErrors.failedPrecondition("name: " + why);
+      throw ErrorReason.NOT_OWNER.error("name: " + why, VmErrors.values(vm.getOwner()));
     }
-    return response.toBuilder().addWarnings(why).build();
+    return Warnings.add(
+            response.toBuilder(), WarningReason.OTHER_OWNER.of(why, VmErrors.values(vm.getOwner())))
+        .build();
   }
 
   /**

@@ -235,7 +235,7 @@ class OwnershipTest extends OwnershipFixture {
       reports.claimed("vm");
       save("s1", true);
       cluster.reachable = false;
-      assertThat(schedule.announceRelease("vm").orElseThrow()).contains("vm wait vm");
+      assertThat(schedule.announceRelease("vm").orElseThrow().getMessage()).contains("vm wait vm");
       cluster.reachable = true;
       cluster.overloadedOnce = true;
       assertThat(schedule.announceRelease("vm")).isEmpty();

@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -11,6 +12,8 @@ import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -197,7 +200,7 @@ final class AssetPlacer {
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     Answers.checkAwaited();
-    return layout.response(call.directory().path(), items).addAllWarnings(guest.warnings).build();
+    return Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build();
   }
 
   /**
@@ -205,7 +208,7 @@ final class AssetPlacer {
    *
    * @param items begins with the manifest, if any, and the entries
    */
-  private List<String> placeItems(
+  private List<Warning> placeItems(
       Call call, Layout layout, List<PlacementItem> items, BooleanSupplier awaited)
       throws IOException {
     List<Asset> assets = layout.assets();
@@ -215,7 +218,7 @@ final class AssetPlacer {
         .doing(
             "the files are being copied",
             () -> placement.copies().map(ready -> ready.timeLeft(contents)).orElse(Duration.ZERO));
-    List<String> warnings = new ArrayList<>();
+    List<Warning> warnings = new ArrayList<>();
     List<Supplier<List<String>>> afterwards = new ArrayList<>();
     List<PlacedFile> placed =
         directory.place(
@@ -236,7 +239,8 @@ final class AssetPlacer {
               call.confirm().run();
             });
     counters.placed(placed);
-    afterwards.forEach(step -> warnings.addAll(step.get()));
+    afterwards.forEach(
+        step -> warnings.addAll(WarningReason.FULL_SNAPSHOT_REQUIRED.ofAll(step.get())));
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());
     for (int i = 0; i < assets.size(); i++) {
       PlacementMethod method = placed.get(layout.manifest.isPresent() ? i + 1 : i).method();

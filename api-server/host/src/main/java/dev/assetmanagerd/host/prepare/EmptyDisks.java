@@ -6,7 +6,7 @@ import com.google.common.cache.CacheBuilder;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import com.google.common.primitives.Longs;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -73,7 +73,7 @@ final class EmptyDisks {
         MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE);
       }
     } catch (IOException e) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.HOST_MISCONFIGURED.error(
           "this host cannot format an empty disk of " + sizeBytes + " bytes: " + e.getMessage());
     }
   }

@@ -7,11 +7,14 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Mount;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.storage.place.PlacementItem;
@@ -31,7 +34,7 @@ import java.util.stream.Stream;
 
 /** Matches a VM's settings and disks with what the init in its image can do. For one call. */
 final class GuestSetup {
-  final List<String> warnings = new ArrayList<>();
+  final List<Warning> warnings = new ArrayList<>();
 
   private final PrepareAssetsRequest request;
   private final Layout layout;
@@ -66,9 +69,11 @@ final class GuestSetup {
           .ifPresent(
               why ->
                   warnings.add(
-                      ApiErrors.quoted(entry.file().getName())
-                          + " is longer now, but its file system is not, and "
-                          + why));
+                      WarningReason.DISK_NOT_GROWN.of(
+                          ApiErrors.quoted(entry.file().getName())
+                              + " is longer now, but its file system is not, and "
+                              + why,
+                          Map.of("file", entry.file().getName()))));
     }
   }
 
@@ -128,9 +133,11 @@ final class GuestSetup {
     FileKind kind = FileKind.of(bytes);
     if (mayBePack && kind == FileKind.PACK) {
       warnings.add(
-          "%s is a pack, which no VM can read; prepare the set that the asset %s was uploaded with, or use \"set expand\""
-              .formatted(
-                  ApiErrors.quoted(file.getName()), ApiErrors.quoted(entry.asset().getId())));
+          WarningReason.FILE_IS_PACK.of(
+              "%s is a pack, which no VM can read; prepare the set that the asset %s was uploaded with, or use \"set expand\""
+                  .formatted(
+                      ApiErrors.quoted(file.getName()), ApiErrors.quoted(entry.asset().getId())),
+              Map.of("file", file.getName())));
     } else if (mayBeMemory && kind == FileKind.DISK_OR_KERNEL) {
       layout.markInherited(file.getName());
     }
@@ -165,12 +172,14 @@ final class GuestSetup {
         ? note.getUses().getMonitorCount() > 0
         : layout.entries.stream().anyMatch(entry -> entry.file().getSecret())) {
       warnings.add(
-          "the settings apply only to a boot; a VM that resumes keeps those that it has booted with");
+          WarningReason.NEEDS_BOOT.of(
+              "the settings apply only to a boot; a VM that resumes keeps those that it has booted with"));
     }
     VmSettings settings = request.getSettings();
     if (settings.getMountsCount() > 0 && !hasWritableRoot()) {
       warnings.add(
-          "the root is shared, and no empty disk is left to take its writes, so the VM can mount only at directories that the image has; add an empty disk that is not mounted");
+          WarningReason.SETTINGS_INEFFECTIVE.of(
+              "the root is shared, and no empty disk is left to take its writes, so the VM can mount only at directories that the image has; add an empty disk that is not mounted"));
     }
     byte[] bytes =
         SettingsFile.write(
@@ -203,13 +212,14 @@ final class GuestSetup {
     for (Layout.Entry entry : layout.entries) {
       if (entry.asset().getType() == AssetType.ASSET_TYPE_ROOTFS
           && !isMounted(entry.file().getName())) {
-        throw ApiErrors.failedPrecondition(
+        throw ErrorReason.SETTINGS_UNUSABLE.error(
             "settings: the image %s has no init that reads them; pull it again with --init. An image whose command is systemd or /sbin/init cannot have settings"
                 .formatted(ApiErrors.quoted(entry.asset().getId())));
       }
     }
     warnings.add(
-        "no file of this call has an init that reads the settings; boot an image that was pulled with --init");
+        WarningReason.SETTINGS_INEFFECTIVE.of(
+            "no file of this call has an init that reads the settings; boot an image that was pulled with --init"));
   }
 
   /** The guest sees no file names, and the order of its disks depends on the monitor. */

@@ -1,12 +1,15 @@
 package dev.assetmanagerd.host.prepare;
 
 import com.google.common.base.Ascii;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.storage.place.PlacementItem;
@@ -17,6 +20,7 @@ import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Tells the caller of a prepare what may keep a snapshot from resuming. */
@@ -29,7 +33,7 @@ final class ResumeCheck {
    *
    * @param items of the layout's entries
    */
-  static List<String> of(Layout layout, List<PlacementItem> items, VmFiles directory) {
+  static List<Warning> of(Layout layout, List<PlacementItem> items, VmFiles directory) {
     Found set = layout.chosen.orElseThrow().getKey();
     String id = ApiErrors.quoted(set.asset().getId());
     List<SetFile> own =
@@ -41,14 +45,22 @@ final class ResumeCheck {
                         && !file.getName().equals(SettingsFile.NAME))
             .toList();
     SnapshotNote note = set.snapshot().getNote();
-    List<String> warnings = new ArrayList<>(set.snapshot().getWarningsList());
+    List<Warning> warnings =
+        new ArrayList<>(WarningReason.SAVE_NOT_LATEST.ofAll(set.snapshot().getWarningsList()));
     note.getDoubtsList()
-        .forEach(doubt -> warnings.add("snapshot " + id + " is doubtful: " + doubt.getReason()));
+        .forEach(
+            doubt ->
+                warnings.add(
+                    WarningReason.SAVE_DOUBTFUL.of(
+                        "snapshot " + id + " is doubtful: " + doubt.getReason(),
+                        Map.of("file", doubt.getFile()))));
     for (String volume : note.getUses().getVolumesList()) {
       if (!layout.names.isClaimed(volume)) {
         warnings.add(
-            "%s is missing: it was in the VM's directory and may be a disk, but the save %s does not include it"
-                .formatted(ApiErrors.quoted(volume), id));
+            WarningReason.FILE_NOT_SAVED.of(
+                "%s is missing: it was in the VM's directory and may be a disk, but the save %s does not include it"
+                    .formatted(ApiErrors.quoted(volume), id),
+                Map.of("file", volume)));
       }
     }
     if (note.hasUses()
@@ -60,6 +72,7 @@ final class ResumeCheck {
     otherKernel(
             layout.chosen.orElseThrow().getValue().getRequiresOrDefault(HostFacts.MONITOR, ""),
             note.getHostKernel())
+        .map(WarningReason.OTHER_HOST_KERNEL::of)
         .ifPresent(warnings::add);
     for (PlacementItem item : items) {
       if (item.mode() == PlacementMode.COPY
@@ -70,9 +83,9 @@ final class ResumeCheck {
             "%s has changed since snapshot %s was prepared here, so it does not fit that snapshot's memory; resume in a new directory, or boot from the disks that are here"
                 .formatted(ApiErrors.quoted(item.fileName()), id);
         if (note.hasUses() || own.stream().anyMatch(FileRole::isSaved)) {
-          throw ApiErrors.failedPrecondition("target_path: " + problem);
+          throw ErrorReason.DIRECTORY_IN_USE.error("target_path: " + problem);
         }
-        warnings.add(problem);
+        warnings.add(WarningReason.SAVE_DOUBTFUL.of(problem, Map.of("file", item.fileName())));
       }
     }
     return warnings;
@@ -93,7 +106,7 @@ final class ResumeCheck {
       return item.source() instanceof PlacementSource.OfFile source
           && !directory.file(item.fileName()).hasBytesOf(source.path());
     } catch (IOException e) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.DIRECTORY_UNUSABLE.error(
           "target_path: cannot compare "
               + ApiErrors.quoted(item.fileName())
               + " with its snapshot; use a new directory: "

@@ -3,6 +3,7 @@ package dev.assetmanagerd.host.prepare;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.PlacedFile;
@@ -120,11 +121,11 @@ public final class VmDirectory {
       case INVALID_NAME -> ApiErrors.invalid(field, String.valueOf(failure.getMessage()));
       case OUTSIDE_ROOTS, PERMISSION -> ApiErrors.permissionDenied(message);
       case OWNER_REFUSED ->
-          ApiErrors.failedPrecondition(
+          ErrorReason.HOST_MISCONFIGURED.error(
               PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
-      case IN_THE_WAY, READ_ONLY -> ApiErrors.failedPrecondition(message);
+      case IN_THE_WAY, READ_ONLY -> ErrorReason.DIRECTORY_UNUSABLE.error(message);
       case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
-      case NO_SPACE -> ApiErrors.resourceExhausted(message);
+      case NO_SPACE -> ErrorReason.HOST_FULL.error(message);
       case IO -> ApiErrors.unavailable(message);
     };
   }
