@@ -7,6 +7,7 @@ import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim.State;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
@@ -149,7 +150,10 @@ class RunsTest extends OwnershipFixture {
 
   private State release(String key, ReleaseVmRequest request) throws IOException {
     assertThat(
-            runs.release(scope(key), request, claim -> List.of("unsaved"))
+            runs.release(
+                    scope(key),
+                    request,
+                    claim -> List.of(WarningReason.CHANGES_DISCARDED.of("unsaved")))
                 .orElseThrow()
                 .getWarningsList())
         .containsExactly("unsaved");
