@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * Adds an attempt to save to the record of its directory.
@@ -69,16 +70,24 @@ final class SaveAttempts {
     for (SetFile old : record.getLast().getVariant().getFilesList()) {
       if (FileRole.of(old.getName(), old.getShared()) == FileRole.MEMORY
           && written.stream().noneMatch(file -> file.name().equals(old.getName()))) {
-        for (FileFacts file : unnamedMemory(input, old.getSizeBytes())) {
+        for (FileFacts file : unnamedMemory(input, other -> other.sizeBytes() == old.getSizeBytes())) {
           pages.merge(old.getName(), directory.file(file.name()).data(), Diffs::union);
+        }
+      }
+    }
+    // Before the first save of the memory its size is unknown, so only names can tell.
+    for (String name : Maps.filterValues(input.request().roles(), FileRole.MEMORY::equals).keySet()) {
+      if (!pages.containsKey(name) && KnownSets.file(record.getLast(), name).isEmpty()) {
+        for (FileFacts file : unnamedMemory(input, other -> FileRole.of(other.name(), true) == FileRole.MEMORY)) {
+          pages.merge(name, directory.file(file.name()).data(), Diffs::union);
         }
       }
     }
     return pages;
   }
 
-  /** Finds new files of the memory's size, in case the caller has named the wrong source. */
-  private static List<FileFacts> unnamedMemory(SaveInput input, long sizeBytes) {
+  /** Finds new files that look like memory, in case the caller has named the wrong source. */
+  private static List<FileFacts> unnamedMemory(SaveInput input, Predicate<FileFacts> likeMemory) {
     DirectoryRecord record = input.record();
     Map<String, Placed> latest =
         record.getPublishedCount() > 0 ? record.getPublishedMap() : record.getPlacedMap();
@@ -86,7 +95,7 @@ final class SaveAttempts {
     return input.inventory().files().values().stream()
         .filter(
             file -> FileRole.of(file.name(), true) != FileRole.DISK && !input.isSource(file.name()))
-        .filter(file -> file.sizeBytes() == sizeBytes && file.modifiedNanos() >= since)
+        .filter(file -> likeMemory.test(file) && file.modifiedNanos() >= since)
         .filter(
             file ->
                 file.is(Trait.WRITABLE)

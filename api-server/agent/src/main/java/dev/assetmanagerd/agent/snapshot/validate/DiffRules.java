@@ -15,9 +15,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Checks that each diff has exactly the changes since the VM's last save. */
 record DiffRules(VmHistory history, Findings findings) {
+  private static final String STALE =
+      "the diff in %s still has pages of an older snapshot, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff";
+  private static final String LACKS_PAGES =
+      "%s lacks pages that the VMM wrote for an earlier save, which was not accepted; take a full snapshot";
+  private static final String IF_COMPLETE = ". If the file is complete and its holes are zeros, mark it as full (--full)";
+
   /** Returns the diffs as the directory's record keeps them, by name. */
   Map<String, Diff> check() {
     return history.input().files().stream()
@@ -40,11 +47,8 @@ record DiffRules(VmHistory history, Findings findings) {
               + file.sizeBytes()
               + " bytes");
     }
-    Diff stale = record.getStaleFilesMap().get(file.source().stamp().getIdentity());
-    if (stale != null && covers(file, stale)) {
-      throw rejected(
-          "files: the diff in %s still has pages of an older snapshot, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff",
-          file.source().name());
+    if (hasStalePages(file)) {
+      throw rejected("files: " + STALE, file.source().name());
     }
     List<String> bases = bases(file);
     if (!named.isEmpty() && !bases.contains(named)) {
@@ -53,11 +57,8 @@ record DiffRules(VmHistory history, Findings findings) {
               + " last snapshot %s; leave the parent out",
           name, named, parent);
     }
-    if (!covers(file, record.getSkippedDiffsOrDefault(name, Diff.getDefaultInstance()))) {
-      throw rejected(
-          "files: the diff %s lacks pages that the VMM wrote for an earlier save, which"
-              + " was not accepted; take a full snapshot",
-          name);
+    if (lacksSkippedPages(file)) {
+      throw rejected("files: the diff " + LACKS_PAGES, name);
     }
     boolean unread = record.getDiffDoubt().equals(DirectoryRecords.UNREAD);
     boolean vouchedFor =
@@ -92,6 +93,47 @@ record DiffRules(VmHistory history, Findings findings) {
           .forEach(bases::add);
     }
     return bases;
+  }
+
+  /**
+   * The first diff after a boot is saved without the flag, because its holes are zeros. That is true only if it has every page that the VMM has written since the boot.
+   */
+  void checkUnflagged() {
+    DirectoryRecord record = history.record();
+    for (SaveFile file : history.input().memory()) {
+      if (history.isQemu() || !history.mayBeDiff(file) || !file.isNewTo(record)) {
+        continue;
+      }
+      String name = file.name();
+      boolean certain = history.isFirecracker();
+      if (KnownSets.file(history.parent(), name).isEmpty() && hadMemory(name)) {
+        findings.rejectOrDoubt(certain, name,
+            "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot" + IF_COMPLETE);
+      } else if (lacksSkippedPages(file)) {
+        findings.rejectOrDoubt(certain, name, LACKS_PAGES + IF_COMPLETE);
+      } else if (certain && hasStalePages(file)) {
+        throw rejected("files: " + STALE + IF_COMPLETE, file.source().name());
+      } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD) && !history.request().assumesConsistency()) {
+        findings.doubt(name, quoting("%s has holes, and may lack pages, because ", name)
+            + DirectoryRecords.UNREAD + "; take a full snapshot" + IF_COMPLETE);
+      }
+    }
+  }
+
+  /** Whether this run was resumed from memory or has saved some, under this name or another. */
+  private boolean hadMemory(String name) {
+    DirectoryRecord record = history.record();
+    return Stream.concat(Stream.of(name), history.input().inventory().vmmFiles().stream())
+        .anyMatch(old -> record.containsPlaced(old) || record.containsPublished(old));
+  }
+
+  private boolean lacksSkippedPages(SaveFile file) {
+    return !covers(file, history.record().getSkippedDiffsOrDefault(file.name(), Diff.getDefaultInstance()));
+  }
+
+  private boolean hasStalePages(SaveFile file) {
+    Diff stale = history.record().getStaleFilesMap().get(file.source().stamp().getIdentity());
+    return stale != null && covers(file, stale);
   }
 
   private static boolean covers(SaveFile file, Diff earlier) {

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
@@ -58,9 +59,11 @@ public final class Validation {
     }
     FileSelection selection = new FileSelection(history, comparisons);
     List<PlannedFile> files = selection.files();
-    Map<String, Diff> diffs = new DiffRules(history, findings).check();
+    DiffRules diffRules = new DiffRules(history, findings);
+ Map<String, Diff> diffs = diffRules.check();
     ContentRules content = new ContentRules(history, findings);
     content.check(comparisons);
+ diffRules.checkUnflagged();
     new PointInTimeRules(history, findings).check();
     content.inheritDoubts();
     new MissingFileRules(history, findings).check(files);
@@ -95,7 +98,8 @@ public final class Validation {
       if (file.isNewTo(record)) {
         next.removeSkippedDiffs(file.name());
         // A new disk beside the old memory says nothing about the base of the next diff.
-        if (file.role() != FileRole.DISK || input.vmmFiles().isEmpty()) {
+        // Dropping the memory does not bring back the pages of an attempt that was never read.
+if (file.role() != FileRole.DISK || (input.vmmFiles().isEmpty() && !record.getDiffDoubt().equals(DirectoryRecords.UNREAD))) {
           next.clearDiffDoubt();
         }
       }
