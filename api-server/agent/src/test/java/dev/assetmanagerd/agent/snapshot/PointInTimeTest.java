@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +22,7 @@ class PointInTimeTest extends SaveFixture {
         .hasMessageContaining("modified after memory and state");
     assertThat(journal.all()).isEmpty();
     assertThat(stored(save(paused().setAssumeConsistent(true)), "disk")).isEqualTo("later");
+ assertThat(warnings(save(paused()))).as("a repetition").isEmpty();
   }
 
   @Test
@@ -82,5 +84,20 @@ class PointInTimeTest extends SaveFixture {
     touch("saved");
     assertThatThrownBy(() -> save(paused())).hasMessageContaining("\"state\" is still the file");
     assertThat(doubts(request())).containsExactly("state");
+  }
+
+@ParameterizedTest
+  @CsvSource({"firecracker, 0, false", "firecracker, 0, true", "qemu, 2, false", "qemu, 0, true"})
+  void newerDiskIsRejectedEvenIfAnEarlierSaveHasIt(String vmm, int seconds, boolean withMemory) throws IOException {
+    prepare(vmm);
+    pauseFull();
+    Files.move(vm.resolve("saved"), vm.resolve("old"));
+    Files.move(vm.resolve("state"), home.resolve("state"));
+    now = now.plusSeconds(seconds);
+    pauseFull();
+    save(withMemory ? paused() : stopped().addOmit("state"));
+
+    Files.move(home.resolve("state"), vm.resolve("state"), StandardCopyOption.REPLACE_EXISTING);
+    assertThatThrownBy(() -> save(paused("old", false))).hasMessageContaining("modified after memory and state");
   }
 }
