@@ -93,20 +93,6 @@ final class HeldPath implements AutoCloseable {
     }
   }
 
-  /** Holds the same file once more, for a reader that may outlast this. */
-  HeldPath duplicate() throws IOException {
-    LibC libC = LIB_C;
-    if (libC == null) {
-      return this;
-    }
-    try {
-      int second = libC.open(path.toString(), O_PATH | LibC.O_CLOEXEC);
-      return new HeldPath(name, DESCRIPTORS.resolve(Integer.toString(second)), second);
-    } catch (LastErrorException e) {
-      throw new FileSystemException(name.toString(), null, e.getMessage());
-    }
-  }
-
   /** Holds a file or directory inside this one. */
   HeldPath child(Path fileName) throws IOException {
     return of(path.resolve(fileName), name.resolve(fileName));

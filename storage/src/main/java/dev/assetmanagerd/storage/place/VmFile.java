@@ -2,7 +2,6 @@ package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
-import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.LibC;
@@ -26,8 +25,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -201,26 +198,6 @@ public final class VmFile {
     } catch (EOFException e) {
       throw changed();
     }
-  }
-
-  /** Reads the data of a file, which may change meanwhile. */
-  public interface Reader<T> {
-    T read(DiffCopy data) throws IOException;
-  }
-
-  /** Starts a thread that reads this file, and may go on after its directory is closed. */
-  public <T> Future<T> readInBackground(String thread, Reader<T> reader) throws IOException {
-    List<Data> ranges = data();
-    HeldPath own = held.duplicate();
-    FutureTask<T> task =
-        new FutureTask<>(
-            () -> {
-              try (own) {
-                return reader.read(new DiffCopy(own.path(), ranges, sizeBytes()));
-              }
-            });
-    Threads.start(thread, task);
-    return task;
   }
 
   /** Describes all data of this file, for reading it while it is held. */

@@ -22,7 +22,7 @@ class PointInTimeTest extends SaveFixture {
         .hasMessageContaining("modified after memory and state");
     assertThat(journal.all()).isEmpty();
     assertThat(stored(save(paused().setAssumeConsistent(true)), "disk")).isEqualTo("later");
- assertThat(warnings(save(paused()))).as("a repetition").isEmpty();
+    assertThat(warnings(save(paused()))).as("a repetition").isEmpty();
   }
 
   @Test
@@ -86,9 +86,10 @@ class PointInTimeTest extends SaveFixture {
     assertThat(doubts(request())).containsExactly("state");
   }
 
-@ParameterizedTest
+  @ParameterizedTest
   @CsvSource({"firecracker, 0, false", "firecracker, 0, true", "qemu, 2, false", "qemu, 0, true"})
-  void newerDiskIsRejectedEvenIfAnEarlierSaveHasIt(String vmm, int seconds, boolean withMemory) throws IOException {
+  void newerDiskIsRejectedEvenIfAnEarlierSaveHasIt(String vmm, int seconds, boolean withMemory)
+      throws IOException {
     prepare(vmm);
     pauseFull();
     Files.move(vm.resolve("saved"), vm.resolve("old"));
@@ -98,6 +99,7 @@ class PointInTimeTest extends SaveFixture {
     save(withMemory ? paused() : stopped().addOmit("state"));
 
     Files.move(home.resolve("state"), vm.resolve("state"), StandardCopyOption.REPLACE_EXISTING);
-    assertThatThrownBy(() -> save(paused("old", false))).hasMessageContaining("modified after memory and state");
+    assertThatThrownBy(() -> save(paused("old", false)))
+        .hasMessageContaining("modified after memory and state");
   }
 }

@@ -18,7 +18,8 @@ class UnflaggedDiffTest extends SaveFixture {
   void firstDiffNeedsThePagesOfAFailedAttempt(String vmm, String source) throws IOException {
     prepare(vmm);
     pauseInto("memory.new", 'x', 0, 1);
-    assertThatThrownBy(() -> save(paused(source, false).addOmit("state"))).hasMessageContaining("omit");
+    assertThatThrownBy(() -> save(paused(source, false).addOmit("state")))
+        .hasMessageContaining("omit");
     Files.delete(vm.resolve("memory.new"));
     save(stopped().addOmit("state"));
     restart();

@@ -1,10 +1,8 @@
 package dev.assetmanagerd.agent.snapshot.capture;
 
-import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.CapturedSave;
-import dev.assetmanagerd.agent.snapshot.journal.EarlyPack;
 import dev.assetmanagerd.agent.snapshot.journal.JournalFiles;
 import dev.assetmanagerd.agent.snapshot.journal.ParentFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
@@ -43,7 +41,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
 
 /**
  * Copies the files of one save while its VM is paused: first {@link #linkParents}, then {@link
@@ -201,16 +198,6 @@ public final class Capture implements AutoCloseable {
         return changes.get();
       }
       grow(files.room.isFree(source.dataBytes()) ? source.dataBytes() : source.nonZeroBytes());
-      if (packed && KnownSets.file(plan.parent(), name).isEmpty()) {
-        EarlyPack.tryStart(
-            files,
-            name,
-            source,
-            isLayered(source)
-                ? OptionalLong.of(
-                    PackSizes.pieceBytes(Lists.transform(plan.files(), PlannedFile::file)))
-                : OptionalLong.empty());
-      }
       files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
     }
     files.trusted.add(files.path(name, Form.PLAIN));

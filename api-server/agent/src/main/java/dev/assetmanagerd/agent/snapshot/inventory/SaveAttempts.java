@@ -70,15 +70,18 @@ final class SaveAttempts {
     for (SetFile old : record.getLast().getVariant().getFilesList()) {
       if (FileRole.of(old.getName(), old.getShared()) == FileRole.MEMORY
           && written.stream().noneMatch(file -> file.name().equals(old.getName()))) {
-        for (FileFacts file : unnamedMemory(input, other -> other.sizeBytes() == old.getSizeBytes())) {
+        for (FileFacts file :
+            unnamedMemory(input, other -> other.sizeBytes() == old.getSizeBytes())) {
           pages.merge(old.getName(), directory.file(file.name()).data(), Diffs::union);
         }
       }
     }
     // Before the first save of the memory its size is unknown, so only names can tell.
-    for (String name : Maps.filterValues(input.request().roles(), FileRole.MEMORY::equals).keySet()) {
+    for (String name :
+        Maps.filterValues(input.request().roles(), FileRole.MEMORY::equals).keySet()) {
       if (!pages.containsKey(name) && KnownSets.file(record.getLast(), name).isEmpty()) {
-        for (FileFacts file : unnamedMemory(input, other -> FileRole.of(other.name(), true) == FileRole.MEMORY)) {
+        for (FileFacts file :
+            unnamedMemory(input, other -> FileRole.of(other.name(), true) == FileRole.MEMORY)) {
           pages.merge(name, directory.file(file.name()).data(), Diffs::union);
         }
       }

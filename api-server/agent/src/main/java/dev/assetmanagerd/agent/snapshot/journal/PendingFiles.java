@@ -57,8 +57,6 @@ public final class PendingFiles {
     RESERVE,
     /** Keeps the space that the pack is written into. */
     PACKING,
-    /** Becomes the pack, if it is right. */
-    EARLY_PACK,
     PACK,
     /** The page table of a layered pack. */
     TABLE,
@@ -77,9 +75,6 @@ public final class PendingFiles {
 
   public final CacheRoom room;
   public final TrustedFiles trusted = new TrustedFiles();
-
-  /** By the names of the files of the set. */
-  public final Map<String, EarlyPack> earlyPacks = new ConcurrentHashMap<>();
 
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);

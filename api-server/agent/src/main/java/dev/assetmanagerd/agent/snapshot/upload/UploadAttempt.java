@@ -4,7 +4,6 @@ import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
-import dev.assetmanagerd.agent.snapshot.journal.EarlyPack;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
@@ -219,13 +218,6 @@ public final class UploadAttempt {
     if (!file(name).isDiff() && !file(name).isInherited()) {
       checked.add(name);
     }
-    EarlyPack early = files.earlyPacks.remove(name);
-    Optional<Pack> ready = early == null ? Optional.empty() : early.take(layered);
-    if (ready.isPresent()) {
-
-      return ready.get();
-    }
-
     if (layered) {
       return new PendingLayers(file(name))
           .write(

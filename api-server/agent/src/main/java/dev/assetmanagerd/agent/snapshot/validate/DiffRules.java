@@ -23,7 +23,8 @@ record DiffRules(VmHistory history, Findings findings) {
       "the diff in %s still has pages of an older snapshot, because the VMM does not truncate an existing file. Take a full snapshot now, and delete that file before each diff";
   private static final String LACKS_PAGES =
       "%s lacks pages that the VMM wrote for an earlier save, which was not accepted; take a full snapshot";
-  private static final String IF_COMPLETE = ". If the file is complete and its holes are zeros, mark it as full (--full)";
+  private static final String IF_COMPLETE =
+      ". If the file is complete and its holes are zeros, mark it as full (--full)";
 
   /** Returns the diffs as the directory's record keeps them, by name. */
   Map<String, Diff> check() {
@@ -96,7 +97,8 @@ record DiffRules(VmHistory history, Findings findings) {
   }
 
   /**
-   * The first diff after a boot is saved without the flag, because its holes are zeros. That is true only if it has every page that the VMM has written since the boot.
+   * The first diff after a boot is saved without the flag, because its holes are zeros. That is
+   * true only if it has every page that the VMM has written since the boot.
    */
   void checkUnflagged() {
     DirectoryRecord record = history.record();
@@ -107,15 +109,23 @@ record DiffRules(VmHistory history, Findings findings) {
       String name = file.name();
       boolean certain = history.isFirecracker();
       if (KnownSets.file(history.parent(), name).isEmpty() && hadMemory(name)) {
-        findings.rejectOrDoubt(certain, name,
-            "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot" + IF_COMPLETE);
+        findings.rejectOrDoubt(
+            certain,
+            name,
+            "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot"
+                + IF_COMPLETE);
       } else if (lacksSkippedPages(file)) {
         findings.rejectOrDoubt(certain, name, LACKS_PAGES + IF_COMPLETE);
       } else if (certain && hasStalePages(file)) {
         throw rejected("files: " + STALE + IF_COMPLETE, file.source().name());
-      } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD) && !history.request().assumesConsistency()) {
-        findings.doubt(name, quoting("%s has holes, and may lack pages, because ", name)
-            + DirectoryRecords.UNREAD + "; take a full snapshot" + IF_COMPLETE);
+      } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD)
+          && !history.request().assumesConsistency()) {
+        findings.doubt(
+            name,
+            quoting("%s has holes, and may lack pages, because ", name)
+                + DirectoryRecords.UNREAD
+                + "; take a full snapshot"
+                + IF_COMPLETE);
       }
     }
   }
@@ -128,7 +138,8 @@ record DiffRules(VmHistory history, Findings findings) {
   }
 
   private boolean lacksSkippedPages(SaveFile file) {
-    return !covers(file, history.record().getSkippedDiffsOrDefault(file.name(), Diff.getDefaultInstance()));
+    return !covers(
+        file, history.record().getSkippedDiffsOrDefault(file.name(), Diff.getDefaultInstance()));
   }
 
   private boolean hasStalePages(SaveFile file) {

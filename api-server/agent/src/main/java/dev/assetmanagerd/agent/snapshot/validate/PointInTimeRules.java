@@ -90,11 +90,16 @@ record PointInTimeRules(VmHistory history, Findings findings) {
             .max()
             .orElseThrow();
     Map<String, Placed> published = input.record().getPublishedMap();
-    boolean repeatsLastSave = input.vmmFiles().stream()
-        .allMatch(file -> file.isUnchangedSince(published) && KnownSets.file(history.parent(), file.name()).isPresent());
-    boolean superseded = input.vmmFiles().stream()
-        .map(file -> published.getOrDefault(file.name(), Placed.getDefaultInstance()))
-        .anyMatch(saved -> saved.getModifiedNanos() > snapshotNanos);
+    boolean repeatsLastSave =
+        input.vmmFiles().stream()
+            .allMatch(
+                file ->
+                    file.isUnchangedSince(published)
+                        && KnownSets.file(history.parent(), file.name()).isPresent());
+    boolean superseded =
+        input.vmmFiles().stream()
+            .map(file -> published.getOrDefault(file.name(), Placed.getDefaultInstance()))
+            .anyMatch(saved -> saved.getModifiedNanos() > snapshotNanos);
     for (SaveFile disk : input.with(FileRole.DISK)) {
       boolean savedBefore = disk.isUnchangedSince(published);
       long laterNanos = disk.source().modifiedNanos() - snapshotNanos;
@@ -105,7 +110,8 @@ record PointInTimeRules(VmHistory history, Findings findings) {
         continue;
       }
       boolean muchLater = laterNanos > FLUSH_TIME.toNanos();
-      if (history.request().isByOwner() && (history.isFirecracker() || superseded || (savedBefore && muchLater))) {
+      if (history.request().isByOwner()
+          && (history.isFirecracker() || superseded || (savedBefore && muchLater))) {
         throw rejected(
             "files: the disk %s was modified after memory and state, so the guest has run since its snapshot. Take a full snapshot, and keep the VM paused until the save returns. If the guest has not run, set assume_consistent (--assume-consistent)",
             disk.name());

@@ -60,10 +60,10 @@ public final class Validation {
     FileSelection selection = new FileSelection(history, comparisons);
     List<PlannedFile> files = selection.files();
     DiffRules diffRules = new DiffRules(history, findings);
- Map<String, Diff> diffs = diffRules.check();
+    Map<String, Diff> diffs = diffRules.check();
     ContentRules content = new ContentRules(history, findings);
     content.check(comparisons);
- diffRules.checkUnflagged();
+    diffRules.checkUnflagged();
     new PointInTimeRules(history, findings).check();
     content.inheritDoubts();
     new MissingFileRules(history, findings).check(files);
@@ -99,7 +99,9 @@ public final class Validation {
         next.removeSkippedDiffs(file.name());
         // A new disk beside the old memory says nothing about the base of the next diff.
         // Dropping the memory does not bring back the pages of an attempt that was never read.
-if (file.role() != FileRole.DISK || (input.vmmFiles().isEmpty() && !record.getDiffDoubt().equals(DirectoryRecords.UNREAD))) {
+        if (file.role() != FileRole.DISK
+            || (input.vmmFiles().isEmpty()
+                && !record.getDiffDoubt().equals(DirectoryRecords.UNREAD))) {
           next.clearDiffDoubt();
         }
       }

@@ -25,12 +25,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** A resume and a pack get the bytes that were accepted, or DATA_LOSS. */
 class PendingFileTest extends JournalFixture {
@@ -295,23 +292,6 @@ class PendingFileTest extends JournalFixture {
     Harm.CUT.to(file(1).path(Form.DIFF));
 
     assertLost(1);
-  }
-
-  @ParameterizedTest
-  @ValueSource(ints = {1, 2})
-  void earlyPackCountsOnlyWithTheAcceptedBytes(int packedMoment) throws IOException {
-    acceptFull(1);
-    var task =
-        CompletableFuture.completedFuture(
-            EarlyPack.write(
-                file(1).files(),
-                MEMORY,
-                Layers.of(Files.write(temp.resolve("vm"), memory(packedMoment))),
-                OptionalLong.of(PAGE)));
-
-    assertThat(new EarlyPack(file(1).files(), MEMORY, task).take(/* layered= */ true).isPresent())
-        .isEqualTo(packedMoment == 1);
-    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isEqualTo(packedMoment == 1);
   }
 
   @Test
