@@ -78,7 +78,13 @@ public final class Main implements Callable<Integer> {
     return reporting(root);
   }
 
+  private static void addVersion(CommandLine command) {
+command.getCommandSpec().versionProvider(new Version());
+command.getSubcommands().values().forEach(Main::addVersion);
+}
+
   private static CommandLine reporting(CommandLine root) {
+addVersion(root);
     return CliCommands.configure(root)
         .setExecutionExceptionHandler(
             (failure, command, parsed) -> {

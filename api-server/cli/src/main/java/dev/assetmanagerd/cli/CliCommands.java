@@ -95,7 +95,7 @@ public final class CliCommands {
    * and labels, and report wrong usage in one line.
    */
   public static CommandLine configure(CommandLine root) {
-    addNames(root);
+    addPreprocessors(root);
     CommandHelp.configure(root);
     return root.setCaseInsensitiveEnumValuesAllowed(true)
         .registerConverter(Duration.class, new Values.Durations())
@@ -103,9 +103,11 @@ public final class CliCommands {
         .setParameterExceptionHandler(CliCommands::wrongUsage);
   }
 
-  private static void addNames(CommandLine command) {
-    AssetNames.addOption(command.getCommandSpec());
-    command.getSubcommands().values().forEach(CliCommands::addNames);
+  private static void addPreprocessors(CommandLine command) {
+if (command.getSubcommands().isEmpty()) {AssetNames.addOption(command.getCommandSpec());} else if (command.getCommandSpec().options().stream().anyMatch(option -> !option.usageHelp() && !option.versionHelp())) {
+// Other groups reject every option that stands before their subcommands.
+LeadingOptions.passToSubcommands(command.getCommandSpec());}
+    command.getSubcommands().values().forEach(CliCommands::addPreprocessors);
   }
 
   private static int wrongUsage(ParameterException failure, String[] arguments) {
