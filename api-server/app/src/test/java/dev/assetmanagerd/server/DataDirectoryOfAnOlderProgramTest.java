@@ -1,5 +1,7 @@
 package dev.assetmanagerd.server;
 
+import com.google.common.hash.Hashing;
+import org.junit.jupiter.params.provider.CsvSource;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -103,7 +105,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -116,7 +118,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     List<LogEntryProto> entries = new ArrayList<>();
@@ -264,14 +266,14 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void vmsAndPendingSavesOfLevelEightResume(boolean upgraded) throws Exception {
-    unpack(8);
-    unpackHost();
+  @CsvSource({"8, false", "8, true", "9, false", "9, true"})
+  void vmsAndPendingSavesResume(int level, boolean upgraded) throws Exception {
+    unpack(level);
+    unpackHost(level);
     try (NodeServer server = NodeServer.start(config());
         TestAgent agent = agentOfFixture()) {
       awaitReady();
-      assertThat(levels()).startsWith(8);
+      assertThat(levels()).startsWith(level);
       if (upgraded) {
         ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
       }
@@ -286,6 +288,14 @@ class DataDirectoryOfAnOlderProgramTest {
           agent,
           Map.of(
               "free", "free 2", "fork", "free 1", "pending", "pending 2", "deleted", "deleted 1"));
+if (level >= 9) {
+ok(VmFixture.call(agent, "Await", "layered", ""));
+// An empty host has to read every layer from the store.
+try (TestAgent other = new TestAgent(directory, "other", node).set("CLUSTER_ID", "fixture")) {
+assertLayeredDiskResumes(other.start(), "layered", 9);
+}
+assertLayeredDiskResumes(agent, "branch", 20);
+}
       VmFixture.pause(agent, "free", "%-8192s".formatted("free 3"));
       VmFixture.save(agent, "free", VmFixture.PAUSED + VmFixture.RELEASE);
       assertThat(VmFixture.begin(agent, "free", "next")).startsWith("resume free 3");
@@ -293,10 +303,10 @@ class DataDirectoryOfAnOlderProgramTest {
     }
   }
 
-  @Test
-  void backupAndRecoveryRecordsOfLevelEightAreReadable() throws Exception {
-    unpack(8);
-    unpackHost();
+  @ParameterizedTest @ValueSource(ints = {8, 9})
+  void backupAndRecoveryRecordsAreReadable(int level) throws Exception {
+    unpack(level);
+    unpackHost(level);
     assertThat(
             Main.commandLine()
                 .execute("backup", "verify", directory.resolve("backup.tar.gz").toString()))
@@ -316,12 +326,13 @@ class DataDirectoryOfAnOlderProgramTest {
           .contains("forced", "pending")
           .doesNotContain("deleted", "erased");
       assertResumes(agent.start(), Map.of("free", "free 2", "fork", "free 1"));
+if (level >= 9) { assertLayeredDiskResumes(agent, "branch", 20); }
       assertThat(server.terminated()).isNotDone();
     }
   }
 
-  private void unpackHost() throws Exception {
-    try (InputStream tar = fixture("level-8-host.tar.gz")) {
+  private void unpackHost(int level) throws Exception {
+    try (InputStream tar = fixture("level-" + level + "-host.tar.gz")) {
       Files.copy(tar, directory.resolve("host.tar.gz"));
     }
     var unused = TestShell.run(directory, "tar -xzf host.tar.gz");
@@ -333,6 +344,12 @@ class DataDirectoryOfAnOlderProgramTest {
         .set("CLUSTER_ID", "fixture")
         .set("CACHE_DIR", directory.resolve("agent-cache").toString());
   }
+
+private void assertLayeredDiskResumes(TestAgent agent, String vm, int save) throws Exception {
+assertResumes(agent, Map.of(vm, vm + " " + save));
+byte[] disk = Files.readAllBytes(agent.directory.resolve("jails/" + vm + "/disk"));
+assertThat(Hashing.sha256().hashBytes(disk)).hasToString(made.getProperty("disk_of_" + vm));
+}
 
   private static void assertResumes(TestAgent agent, Map<String, String> textByVm)
       throws Exception {
