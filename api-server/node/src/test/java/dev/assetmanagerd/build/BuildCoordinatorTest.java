@@ -58,6 +58,7 @@ class BuildCoordinatorTest {
   private final ExecutorService worker = Executors.newSingleThreadExecutor();
   private final LinkedBlockingQueue<Asset> registered = new LinkedBlockingQueue<>();
   private TestContext coordinator;
+private JobRunner runner;
 
   @BeforeEach
   void start() {
@@ -81,7 +82,7 @@ class BuildCoordinatorTest {
 
   private TestContext coordinator(BuildSettings settings, LongSupplier nanoTime) {
     TestContext context = new TestContext(registry);
-    JobRunner runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
+runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
     var results = new BuildResults(settings, context.node.registry(), this::register, worker);
     runner.start(new BuildCoordinator(context.node, settings, builderd, results, runner, nanoTime));
     return context;
@@ -164,6 +165,14 @@ class BuildCoordinatorTest {
     return registry.query(view -> view.builds().find(key)).orElseThrow();
   }
 
+/** Lets the coordinator take its next steps, if it leads. */
+private void awaitRuns() {
+for (int run = 0; run < 5; run++) {
+runner.wake();
+CompletableFuture.runAsync(() -> {}, runner).join();
+}
+}
+
   private void lead() {
     coordinator.leader.onLeaderReady(TERM);
   }
@@ -224,15 +233,15 @@ class BuildCoordinatorTest {
   @Test
   void onlyTheLeaderCallsBuilderd() {
     want();
-    await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);
+    awaitRuns();
     assertThat(builderd.asked()).isEmpty();
 
     lead();
     awaitState(State.STATE_BUILDING);
     coordinator.leader.onLeadershipLost();
-    await("the last poll").pollDelay(Duration.ofMillis(100)).until(() -> true);
+    awaitRuns();
     int polls = builderd.polls();
-    await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);
+    awaitRuns();
     assertThat(builderd.polls()).isEqualTo(polls);
   }
 
@@ -258,12 +267,12 @@ class BuildCoordinatorTest {
     coordinator = coordinator(settings, nanos::get);
     begun();
     lead();
-    await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);
+    awaitRuns();
     upload("other-id", Map.of("docker_image", IMAGE), "b-9");
 
     awaitState(State.STATE_COMPLETED);
     nanos.addAndGet(2 * settings.startGrace().toNanos());
-    await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);
+    awaitRuns();
     assertThat(builderd.asked()).isEmpty();
   }
 
@@ -447,7 +456,7 @@ class BuildCoordinatorTest {
     }
 
     await().until(() -> builderd.asked().size() == BuildCoordinator.MAX_AT_BUILDERD);
-    await("a few looks").pollDelay(Duration.ofMillis(150)).until(() -> true);
+    awaitRuns();
     assertThat(builderd.asked()).hasSize(BuildCoordinator.MAX_AT_BUILDERD);
 
     Build one =

@@ -333,7 +333,7 @@ class S3FaultsTest {
       ByteBuffer head = ByteBuffer.allocate(1000);
       assertThat(channel.read(head)).isPositive();
       int before = proxy.requests().size();
-      await().pollDelay(SHORT_TIMEOUT.plusMillis(600)).until(() -> true);
+      await("no request while the reader pauses").during(SHORT_TIMEOUT.plusMillis(600)).until(() -> proxy.requests().size() == before);
       byte[] rest = Channels.newInputStream(channel).readAllBytes();
 
       assertThat(head.position() + rest.length).isEqualTo(content.length);
