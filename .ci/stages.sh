@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # run sets seed, short, chosen and work, and tools.sh sets tools
+# shellcheck shell=bash disable=SC2154 # run sets seed and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
 last_release=9e79e660
@@ -24,15 +24,16 @@ stage_quick() {
   # The launcher loads every jar there, so a build must remove the libraries of an earlier one.
   local stale=api-server/target/lib/gson-0.1.jar
   install -D /dev/null $stale
-  use_jacoco
   mvn -B -ntp verify
   [[ ! -e $stale ]] || { echo "the build has kept $stale"; return 1; }
 }
 
-# Reports what the tests of the stages before it have run inside their own JVMs.
+# Reports what the quick and slow tests run inside their own JVMs.
 stage_coverage() {
   local module options=()
-  [[ -e $work/jacoco.exec ]] || stage_quick
+  use_jacoco
+  stage_quick
+  stage_slow
   for module in raft-statemachine storage{,/base} api-server/{rpc,client,cli,common,host,agent,node,app}; do
     options+=(--classfiles "$module/target/classes" --sourcefiles "$module/src/main/java")
   done
@@ -67,15 +68,11 @@ stage_lint() {
 
 # A slow test that also has the name of another stage as a tag runs only in that stage.
 stage_slow() {
-  local others
-  others=$(printf '%s | ' "${short[@]}")'bugs | scale'
-  [[ $chosen != *' images '* ]] || others+=' | vm' # that stage begins with the same VMs
   use_s3 minio
   use_guests
-  use_release $last_release
-  use_jacoco
+  use_last_release
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$others"
+  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups='failures | operations | clients | faults'
   touch "$work/built"
 }
 
@@ -92,56 +89,11 @@ chaos() {
 
 stage_chaos() { chaos ci --faults 2 --seed "$seed" --second-try; }
 
-stage_faults() { chaos all --faults 2 --seed "$seed" --second-try; }
-
-stage_bugs() {
-  tests_of cluster-tests -Dgroups=bugs
+stage_faults() {
+  tests_of cluster-tests -Dgroups=faults -Dscale=true
   chaos bugs
+  chaos all --faults 2 --seed "$seed" --second-try
 }
-
-slow_tests() { # TAG
-  use_s3 minio
-  use_newer_jdk
-  tests_of cluster-tests -Dgroups="$1" -Dtest.forks=4
-}
-
-stage_crashes() { slow_tests crashes; }
-
-stage_outages() { slow_tests outages; }
-
-stage_recovery() { slow_tests recovery; }
-
-stage_repairs() { slow_tests repairs; }
-
-stage_drills() { slow_tests drills; }
-
-stage_assets() {
-  use_guests
-  slow_tests assets
-}
-
-# For tags whose tests run their nodes in the JVM of the test.
-embedded_tests() { # TAG
-  use_s3 minio
-  use_guests
-  use_newer_jdk
-  tests_of api-server/app -Pfull -Dgroups="$1"
-}
-
-stage_hosts() { embedded_tests hosts; }
-
-stage_commands() { embedded_tests commands; }
-
-stage_servers() { embedded_tests servers; }
-
-stage_operations() { slow_tests operations; }
-
-stage_console() {
-  tests_of cluster-tests -Dgroups=console
-  deploy/site/build --check
-}
-
-stage_fuzz() { tests_of api-server/app -Dgroups='fuzz | histories' -Dhistories.count=1000; }
 
 stage_conformance() {
   build
@@ -149,26 +101,40 @@ stage_conformance() {
   cluster-tests/conformance/run.sh
 }
 
-stage_clients() {
-  build
-  cluster-tests/clients/run-against-dev.sh
-  slow_tests clients
+cluster_tests() { # TAG
+  use_s3 minio
+  use_guests
+  use_newer_jdk
+  # Without the pattern, every other module would start JVMs only to look for the tag.
+  tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test'
 }
 
-stage_s3() {
+stage_failures() {
+  cluster_tests failures
+  tests_of raft-statemachine -Dgroups=histories -Dhistories.count=1000
+}
+
+stage_operations() {
+  cluster_tests operations
   use_s3 garage versitygw seaweedfs rclone
   tests_of api-server/app -Dtest='Real*Server*Test,RepairInObjectStoreTest'
 }
 
-stage_images() {
-  use_guests
+stage_clients() {
+  build
+  cluster-tests/clients/run-against-dev.sh
   once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
-  export ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar
-  use_newer_jdk
-  tests_of cluster-tests -Dtest=ContainerImageTest
+  ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar cluster_tests clients
+  deploy/site/build --check
 }
 
-stage_releases() {
+stage_compatibility() {
+  upgrades_from_older_releases
+  tests_without_root
+  containers
+}
+
+upgrades_from_older_releases() {
   local commit
   for commit in "${older_releases[@]}"; do
     use_release "$commit"
@@ -177,25 +143,23 @@ stage_releases() {
 }
 
 # Some tests check what only other users than root are refused.
-stage_unprivileged() {
+tests_without_root() {
   build
   copy_sources "$work/home/source"
   cp -r ~/.m2 "$work/home/"
   chown -R nobody "$work/home"
   chmod o+x "$work"
   setpriv --reuid=nobody --regid=nogroup --clear-groups \
-    env -C "$work/home/source" -u ASSETMANAGERD_TEST_STRICT -u ASSETMANAGERD_TEST_TIMES HOME="$work/home" \
+    env -C "$work/home/source" -u CI_SEED -u ASSETMANAGERD_TEST_STRICT -u ASSETMANAGERD_TEST_TIMES HOME="$work/home" \
     MAVEN_OPTS="${MAVEN_OPTS:-} -Duser.home=$work/home" mvn -B -ntp verify
 }
-
-stage_scale() { tests_of raft-statemachine -Dgroups=scale -Dscale=true; }
 
 stage_nfs() {
   build
   cluster-tests/nfs/run
 }
 
-stage_containers() {
+containers() {
   apt_install podman buildah runc podman-compose netavark aardvark-dns iptables
   use_s3 versitygw
   use_guests
@@ -203,14 +167,16 @@ stage_containers() {
   BASE_TAR=$tools/container-base.tar deploy/container/check
 }
 
-stage_ansible() {
-  apt_install systemd-container openssh-client
-  # lint checks the collection with Debian's Ansible, the oldest that it supports.
-  once ansible micromamba create -q -y -p "$tools/ansible/conda" -c conda-forge ansible-core=2.19
+playbooks() {
   build
-  # The version of a package comes from git.
-  git clone -q . "$work/release"
-  git -C "$work/release" checkout -q $last_release
-  (cd "$work/release" && mvn -B -ntp -q package -Pfull -DskipTests -pl deploy/package -am)
-  PATH=$tools/ansible/conda/bin:$PATH deploy/ansible/tests/run {"$work/release",.}/deploy/package/target/assetmanagerd_*_all.deb
+  use_last_release
+  deploy/ansible/tests/run {"$ASSETMANAGERD_TEST_OLD_TREE",.}/deploy/package/target/assetmanagerd_*_all.deb
+}
+
+# Uses Debian's Ansible, the oldest that the collection supports.
+stage_rollout() { QUICK=1 playbooks; }
+
+stage_ansible() {
+  once ansible-core micromamba create -q -y -p "$tools/ansible-core/conda" -c conda-forge ansible-core
+  PATH=$tools/ansible-core/conda/bin:$PATH playbooks
 }

@@ -19,7 +19,7 @@ stage_tools() {
   apt_install e2fsprogs fdisk xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
     prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
     qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
-    protobuf-compiler libprotobuf-dev
+    protobuf-compiler libprotobuf-dev systemd-container openssh-client lintian
 }
 
 # Runs a command that fills $tools/NAME, unless it has succeeded before.
@@ -65,6 +65,20 @@ use_jacoco() {
 use_release() { # COMMIT
   once "$1" cluster-tests/fixtures/build-release "$1" "$tools/$1"
   export ASSETMANAGERD_TEST_OLD_TREE=$tools/$1
+}
+
+build_packaged_release() { # COMMIT DIRECTORY
+  # The version of a package comes from git.
+  git clone -q . "$2"
+  git -C "$2" checkout -q "$1"
+  (cd "$2" && mvn -B -ntp -q package -Pfull -Dmaven.test.skip=true -pl deploy/package -am)
+}
+
+# One build serves the upgrade tests of the program and of its Debian package.
+# shellcheck disable=SC2154 # stages.sh sets last_release
+use_last_release() {
+  export ASSETMANAGERD_TEST_OLD_TREE=$tools/packaged-$last_release
+  once "packaged-$last_release" build_packaged_release "$last_release" "$ASSETMANAGERD_TEST_OLD_TREE"
 }
 
 # The program is compiled for Java 17, and has to run on newer JDKs, too.

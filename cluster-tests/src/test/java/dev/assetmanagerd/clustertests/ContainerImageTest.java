@@ -35,7 +35,6 @@ import org.junit.jupiter.api.io.TempDir;
  * The scripts know the addresses as {@code $registry}, {@code $node} and {@code $agent}.
  */
 @Tag("slow")
-@Tag("vm")
 @Timeout(420)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -208,7 +207,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("images")
+  @Tag("clients")
   void imageFromScratchSeesExactlyItsUserAndItsTexts() throws Exception {
     JsonObject found =
         probe(
@@ -232,7 +231,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(3)
-  @Tag("images")
+  @Tag("clients")
   void programOnAReadOnlyDiskGetsItsGroupsTheKernelsParametersAndItsStopSignal() throws Exception {
     JsonObject found =
         probe(
@@ -251,7 +250,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(4)
-  @Tag("images")
+  @Tag("clients")
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
@@ -275,7 +274,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(5)
-  @Tag("images")
+  @Tag("clients")
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
     try (ChildProcess pull =
         start(
@@ -333,7 +332,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("images")
+  @Tag("clients")
   void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
     Guide.Step step = Guide.of("docs/operations/vm-settings.md").steps().get(0);
 
@@ -352,7 +351,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(6)
-  @Tag("images")
+  @Tag("clients")
   void twoVmsOfOneSharedImageHaveTheirOwnSettingsAndOneResumes() throws Exception {
     StringBuilder text = new StringBuilder();
     IntStream.range(1, 0x500).forEach(text::appendCodePoint);
@@ -400,7 +399,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(7)
-  @Tag("images")
+  @Tag("clients")
   @Timeout(900)
   void postgresHasExactlyItsRowsAfterAMoveARestoreAForkAKillAndAnUpdate() throws Exception {
     assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
@@ -430,7 +429,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("images")
+  @Tag("clients")
   void firecrackerTourMovesAVmAndResumesTwoForks() throws Exception {
     assertThat(
             withFirecracker(
@@ -442,7 +441,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("images")
+  @Tag("clients")
   void pageOnFirecrackerPrintsWhatItShowsAndAUsedJailIsRejected() throws Exception {
     Guide page = Guide.of("docs/operations/firecracker.md");
     String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
@@ -559,7 +558,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(11)
-  @Tag("images")
+  @Tag("clients")
   void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
     assertThat(
             run(
@@ -575,7 +574,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(12)
-  @Tag("images")
+  @Tag("clients")
   void kernelScriptTakesTheFourPackagesOfNewerDebian() throws Exception {
     String output =
         run(
@@ -599,7 +598,6 @@ final class ContainerImageTest {
 
   @Test
   @Order(13)
-  @Tag("images")
   @Timeout(900)
   void guestThatChecksItsMemoryAndDiskSurvivesLayeredSavesAndMoves() throws Exception {
     int resumes = Integer.getInteger("guest.resumes", 3);

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
  * level.
  */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(120)
 final class SecretsTest {
   private static final Duration CALL_MAX = Duration.ofSeconds(30);

@@ -61,7 +61,6 @@ final class VmRecoveryTest {
   }
 
   @Test
-  @Tag("recovery")
   void bucketIsEnough() throws Exception {
     Bucket bucket = Bucket.create();
     cluster = clusters.start(3, options -> bucket.asStore(options).with("REPLACED_WINDOW", "0s"));
@@ -75,7 +74,7 @@ final class VmRecoveryTest {
   }
 
   @Test
-  @Tag("recovery")
+  @Tag("failures")
   void savesSurviveAMistakenRehearsalAndALaggingReplica() throws Exception {
     Bucket bucket = Bucket.create();
     UnaryOperator<ClusterOptions> onBucket =

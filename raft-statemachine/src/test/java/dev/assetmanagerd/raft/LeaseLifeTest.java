@@ -34,7 +34,6 @@ import org.junit.jupiter.params.provider.ValueSource;
  * clocks jump, and entries reach the log in another order than their readings.
  */
 @Tag("slow")
-@Tag("servers")
 @Timeout(120)
 class LeaseLifeTest {
   private static final long LOOK = 100;

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * commands, with and without a caller, run alternately on one registry. The trail is full, so each
  * new event deletes an old one. Runs with {@code -Dscale=true}.
  */
-@Tag("scale")
+@Tag("faults")
 @EnabledIfSystemProperty(named = "scale", matches = "true")
 class AuditCostTest {
   private static final int ASSETS = 10_000;

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Measures the registry with ten thousand and with a million assets of five labels each, and prints
  * the results. Checks answers, but no times. Takes minutes; runs with {@code -Dscale=true}.
  */
-@Tag("scale")
+@Tag("faults")
 @EnabledIfSystemProperty(named = "scale", matches = "true")
 class RegistryScaleTest {
   private static final int SMALL = 10_000;

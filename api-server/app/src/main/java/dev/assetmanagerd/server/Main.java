@@ -79,12 +79,12 @@ public final class Main implements Callable<Integer> {
   }
 
   private static void addVersion(CommandLine command) {
-command.getCommandSpec().versionProvider(new Version());
-command.getSubcommands().values().forEach(Main::addVersion);
-}
+    command.getCommandSpec().versionProvider(new Version());
+    command.getSubcommands().values().forEach(Main::addVersion);
+  }
 
   private static CommandLine reporting(CommandLine root) {
-addVersion(root);
+    addVersion(root);
     return CliCommands.configure(root)
         .setExecutionExceptionHandler(
             (failure, command, parsed) -> {

@@ -23,7 +23,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** {@code asset upload --direct} with a real S3 server. */
 @Tag("slow")
-@Tag("commands")
 @Timeout(60)
 class DirectUploadCommandTest {
   @TempDir Path directory;

@@ -216,7 +216,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void newFileGetsTheUmask() throws Exception {
     CliRun ran = shell("umask 027; am asset download a --to image");
 
@@ -226,7 +225,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void linkToStandardOutputGetsOnlyTheBytes() throws Exception {
     CliRun ran =
         shell("ln -s /proc/self/fd/1 link; echo >log; am asset download a --to link >>log");
@@ -239,7 +237,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void fullDiskIsAnErrorOfEveryKindOfCommand() throws Exception {
     device("full", 7);
     for (String command :
@@ -251,7 +248,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void closedPipeEndsACommandQuietly() throws Exception {
     assertThat(shell("am asset download a --to - | head -c 1 >first"))
         .isEqualTo(new CliRun(0, "", ""));
@@ -259,7 +255,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void tablesAndProgressFitTheTerminal() throws Exception {
     String name = "ubuntu-24.04-server-cloudimg-amd64-日本語-with-a-very-long-name.ext4";
     Files.write(directory.resolve("file"), BYTES);
@@ -302,7 +297,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void bashCompletesAValue() throws Exception {
     Files.writeString(
         directory.resolve("script"), CompletionCommand.script(CompletionCommand.Shell.bash));
@@ -316,7 +310,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void checkOfBlobsSaysThatItNeedsTheNodesVariables() throws Exception {
     CliRun ran =
         shell(
@@ -369,7 +362,6 @@ class OutputTest {
 
   @Test
   @Tag("slow")
-  @Tag("commands")
   void librariesPrintNothingOnAHostWithOnlyLoopback() throws Exception {
     assumeTrue(shell("unshare --net true").exitCode() == 0, "needs a network namespace");
     // The launcher turns SLF4J off for some commands.

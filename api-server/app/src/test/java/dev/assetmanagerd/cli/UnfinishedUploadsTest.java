@@ -27,7 +27,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Uploads that are interrupted, lost, or whose file changes. */
 @Timeout(60)
 @Tag("slow")
-@Tag("servers")
 class UnfinishedUploadsTest {
   private static final int SIZE = 700_000;
 

@@ -26,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Agents with certificates and the default policy. */
 @Tag("slow")
-@Tag("servers")
 class AgentTlsTest {
   private static final String AGENT = "/service/assetmanagerd-agent";
   private static final String NODE = "/service/assetmanagerd";

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code backup verify --blobs} on the host of a running node. */
 @Tag("slow")
-@Tag("servers")
 class BackupCheckBesideNodeTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
 

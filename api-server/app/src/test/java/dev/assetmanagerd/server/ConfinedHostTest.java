@@ -66,7 +66,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * host "owner".
  */
 @Tag("slow")
-@Tag("drills")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ConfinedHostTest {

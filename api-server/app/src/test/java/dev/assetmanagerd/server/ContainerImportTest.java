@@ -8,13 +8,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Container images as umoci and skopeo write them, and with the indexes of other tools. */
-@Tag("commands")
 class ContainerImportTest extends ImportFixture {
   /** "image LAYOUT:TAG FILE PATH" makes an image with one file. */
   private static final String IMAGE =

@@ -1,10 +1,9 @@
 package dev.assetmanagerd.server;
 
-import com.google.common.hash.Hashing;
-import org.junit.jupiter.params.provider.CsvSource;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -46,6 +45,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
@@ -288,14 +288,15 @@ class DataDirectoryOfAnOlderProgramTest {
           agent,
           Map.of(
               "free", "free 2", "fork", "free 1", "pending", "pending 2", "deleted", "deleted 1"));
-if (level >= 9) {
-ok(VmFixture.call(agent, "Await", "layered", ""));
-// An empty host has to read every layer from the store.
-try (TestAgent other = new TestAgent(directory, "other", node).set("CLUSTER_ID", "fixture")) {
-assertLayeredDiskResumes(other.start(), "layered", 9);
-}
-assertLayeredDiskResumes(agent, "branch", 20);
-}
+      if (level >= 9) {
+        ok(VmFixture.call(agent, "Await", "layered", ""));
+        // An empty host has to read every layer from the store.
+        try (TestAgent other =
+            new TestAgent(directory, "other", node).set("CLUSTER_ID", "fixture")) {
+          assertLayeredDiskResumes(other.start(), "layered", 9);
+        }
+        assertLayeredDiskResumes(agent, "branch", 20);
+      }
       VmFixture.pause(agent, "free", "%-8192s".formatted("free 3"));
       VmFixture.save(agent, "free", VmFixture.PAUSED + VmFixture.RELEASE);
       assertThat(VmFixture.begin(agent, "free", "next")).startsWith("resume free 3");
@@ -303,7 +304,8 @@ assertLayeredDiskResumes(agent, "branch", 20);
     }
   }
 
-  @ParameterizedTest @ValueSource(ints = {8, 9})
+  @ParameterizedTest
+  @ValueSource(ints = {8, 9})
   void backupAndRecoveryRecordsAreReadable(int level) throws Exception {
     unpack(level);
     unpackHost(level);
@@ -326,7 +328,9 @@ assertLayeredDiskResumes(agent, "branch", 20);
           .contains("forced", "pending")
           .doesNotContain("deleted", "erased");
       assertResumes(agent.start(), Map.of("free", "free 2", "fork", "free 1"));
-if (level >= 9) { assertLayeredDiskResumes(agent, "branch", 20); }
+      if (level >= 9) {
+        assertLayeredDiskResumes(agent, "branch", 20);
+      }
       assertThat(server.terminated()).isNotDone();
     }
   }
@@ -345,11 +349,11 @@ if (level >= 9) { assertLayeredDiskResumes(agent, "branch", 20); }
         .set("CACHE_DIR", directory.resolve("agent-cache").toString());
   }
 
-private void assertLayeredDiskResumes(TestAgent agent, String vm, int save) throws Exception {
-assertResumes(agent, Map.of(vm, vm + " " + save));
-byte[] disk = Files.readAllBytes(agent.directory.resolve("jails/" + vm + "/disk"));
-assertThat(Hashing.sha256().hashBytes(disk)).hasToString(made.getProperty("disk_of_" + vm));
-}
+  private void assertLayeredDiskResumes(TestAgent agent, String vm, int save) throws Exception {
+    assertResumes(agent, Map.of(vm, vm + " " + save));
+    byte[] disk = Files.readAllBytes(agent.directory.resolve("jails/" + vm + "/disk"));
+    assertThat(Hashing.sha256().hashBytes(disk)).hasToString(made.getProperty("disk_of_" + vm));
+  }
 
   private static void assertResumes(TestAgent agent, Map<String, String> textByVm)
       throws Exception {

@@ -41,7 +41,6 @@ import picocli.CommandLine;
 
 /** Runs {@code doctor} on healthy and broken hosts. */
 @Tag("slow")
-@Tag("servers")
 class DoctorTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final int PROBLEM = 5;

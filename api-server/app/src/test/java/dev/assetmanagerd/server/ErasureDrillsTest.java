@@ -11,7 +11,6 @@ import org.junit.jupiter.api.Test;
 
 /** Erasures that only the registry or only the store knows of. */
 @Tag("slow")
-@Tag("drills")
 class ErasureDrillsTest extends DrillFixture {
   @Test
   void storeFromBeforeAnErasureLosesTheBlobsAgain() throws Exception {

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.Test;
  * the same for a cluster that is not running.
  */
 @Tag("slow")
-@Tag("commands")
 class FirstMistakesTest extends VmFixture {
   private static final Pattern SUGGESTION =
       Pattern.compile("(?:run: |did you mean \")assetmanagerd ([^\"\n]*)");

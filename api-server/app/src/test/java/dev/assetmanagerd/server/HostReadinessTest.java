@@ -32,7 +32,6 @@ import org.junit.jupiter.api.Test;
 
 /** A host keeps itself ready for VMs, whatever has happened to it. */
 @Tag("slow")
-@Tag("servers")
 class HostReadinessTest extends HostFixture {
   private static final String LEASES = "assetmanagerd.lease.v1.LeaseService/";
   private static final String RECEIVED = "assetmanager_cache_received_bytes_total{source=\"%s\"}";

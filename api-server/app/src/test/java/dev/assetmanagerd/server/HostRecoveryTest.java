@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Test;
  * The cases of {@link HostReadinessTest} that restart the node, or wait for reports and timeouts.
  */
 @Tag("slow")
-@Tag("hosts")
 class HostRecoveryTest extends HostFixture {
   @Test
   void hostKeepsTheBytesThatANewClusterDoesNotKnowButDeletesPurgedOnes() throws Exception {

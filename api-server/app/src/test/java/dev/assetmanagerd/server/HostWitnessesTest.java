@@ -15,7 +15,6 @@ import org.junit.jupiter.api.Test;
 
 /** What only a host knows survives the loss of the nodes. */
 @Tag("slow")
-@Tag("drills")
 class HostWitnessesTest extends DrillFixture {
   @Test
   void vmThatWasPreparedJustBeforeTheLossStaysWithItsHost() throws Exception {

@@ -18,7 +18,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes that know each other by IPv6 literals alone. */
 @Tag("slow")
-@Tag("hosts")
 class Ipv6ClusterTest {
   private static final Duration SOON = Duration.ofSeconds(60);
 

@@ -20,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Node n2 joins n1, which has founded a cluster alone. */
 @Tag("slow")
-@Tag("hosts")
 class JoiningTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final String CLUSTER = "assetmanagerd.cluster.v1.ClusterService/";

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Test;
 
 /** What operators see and do when a host or the store goes. */
 @Tag("slow")
-@Tag("drills")
 class LeavingHostTest extends VmFixture {
   @Test
   void drainWaitsForTheVmsOfAHost() throws Exception {

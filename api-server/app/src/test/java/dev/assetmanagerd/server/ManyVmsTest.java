@@ -29,7 +29,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a fleet of paused VMs costs, on a real S3 server. */
 @Tag("slow")
-@Tag("drills")
 class ManyVmsTest extends SnapshotFixture {
   private static final String DIRECT = "assetmanager_cache_received_bytes_total{source=\"bucket\"}";
   private static final String FROM_NODE =

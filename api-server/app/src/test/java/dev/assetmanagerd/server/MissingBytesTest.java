@@ -43,7 +43,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Only the bytes that are missing travel between the command line, a node and agents. */
 @Tag("slow")
-@Tag("hosts")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MissingBytesTest {
   private static final int BLOCK = 4096;

@@ -42,7 +42,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Moves the store of one node. */
 @Tag("slow")
-@Tag("drills")
 @Timeout(600)
 class MovingTheStoreTest {
   private static final String TRANSFER = "assetmanagerd.transfer.v1.TransferService/";

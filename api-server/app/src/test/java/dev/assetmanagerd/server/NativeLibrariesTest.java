@@ -15,7 +15,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Real processes start with disks that cannot take their native libraries. */
 @Tag("slow")
-@Tag("servers")
 final class NativeLibrariesTest {
   @TempDir Path home;
 

@@ -31,7 +31,12 @@ class OptionPlacementTest {
           continue;
         }
         String line =
-            (parent.qualifiedName() + " " + typed(option) + " " + spec.name() + " x".repeat(spec.positionalParameters().size()))
+            (parent.qualifiedName()
+                    + " "
+                    + typed(option)
+                    + " "
+                    + spec.name()
+                    + " x".repeat(spec.positionalParameters().size()))
                 .substring(Main.NAME.length() + 1);
         try {
           assertThat(parse(PROGRAM, line).hasMatchedOption(option.longestName())).as(line).isTrue();
@@ -45,7 +50,13 @@ class OptionPlacementTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"gc --dry-run sweep", "gc --dry-run=true sweep", "gc -ojson --dry-run --timeout 1h sweep", "gc --dry-run sweep --dry-run"})
+  @ValueSource(
+      strings = {
+        "gc --dry-run sweep",
+        "gc --dry-run=true sweep",
+        "gc -ojson --dry-run --timeout 1h sweep",
+        "gc --dry-run sweep --dry-run"
+      })
   void aSweepIsADryRunWhereverTheOptionStands(String line) {
     ParseResult sweep = parse(Main.commandLineFor(line.split(" ", -1)), line);
 
@@ -67,7 +78,8 @@ class OptionPlacementTest {
   }
 
   private static ParseResult parse(CommandLine program, String line) {
-    return Iterables.getLast(program.parseArgs(line.split(" ", -1)).asCommandLineList()).getParseResult();
+    return Iterables.getLast(program.parseArgs(line.split(" ", -1)).asCommandLineList())
+        .getParseResult();
   }
 
   private static String typed(OptionSpec option) {
@@ -77,6 +89,8 @@ class OptionPlacementTest {
   }
 
   private static Stream<CommandLine> commands(CommandLine root) {
-    return Stream.concat(Stream.of(root), root.getSubcommands().values().stream().flatMap(OptionPlacementTest::commands));
+    return Stream.concat(
+        Stream.of(root),
+        root.getSubcommands().values().stream().flatMap(OptionPlacementTest::commands));
   }
 }

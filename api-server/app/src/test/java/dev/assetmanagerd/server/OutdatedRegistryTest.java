@@ -17,7 +17,6 @@ import org.junit.jupiter.api.Test;
 
 /** What a cluster does before it has seen the newest records must not cost newer data. */
 @Tag("slow")
-@Tag("drills")
 class OutdatedRegistryTest extends DrillFixture {
   @Test
   void lateRecordNeitherShortensRetentionNorMixesVmsOfOneName() throws Exception {

@@ -20,7 +20,6 @@ import picocli.CommandLine;
 
 /** A pause stores what has changed, and a VM's name keeps its newest snapshot. */
 @Tag("slow")
-@Tag("hosts")
 class PackedSnapshotsTest extends SnapshotFixture {
   private List<JsonObject> listed(String vm) throws Exception {
     JsonObject all = ok(sets(node, "ListSets", "{'vm': '" + vm + "'}"));

@@ -41,7 +41,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** curl at one node and one agent, with mutual TLS. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("slow")
-@Tag("servers")
 class PlainHttpTest {
   private static final String NODE = "/service/assetmanagerd";
   private static final String AGENT = "/service/assetmanagerd-agent";

@@ -24,13 +24,11 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.commons.compress.compressors.CompressorStreamFactory;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Pulls from servers that behave as a test wants. ContainerImageTest has a real registry. */
-@Tag("commands")
 class PullTest extends PullFixture {
   /** In two streams, as parallel compressors make them. */
   private static byte[] compressed(String algorithm, byte[] bytes) throws IOException {

@@ -30,7 +30,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** A whole node and its command line, on each real S3 server. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")

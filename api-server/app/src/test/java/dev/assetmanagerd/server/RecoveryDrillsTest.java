@@ -15,7 +15,6 @@ import org.junit.jupiter.api.Test;
 
 /** Incidents in which the registry and the store have different ages. */
 @Tag("slow")
-@Tag("drills")
 class RecoveryDrillsTest extends DrillFixture {
   @Test
   void recordsThatArriveAfterTheRecoveryAreMerged() throws Exception {

@@ -20,13 +20,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Pulls from mocks of the registries that people have. skopeo shows that the mocks are right. */
-@Tag("commands")
 class RegistryPullTest extends PullFixture {
   private static final String BASIC = "Basic bWU6czNjcmV0"; // me:s3cret
 

@@ -38,7 +38,6 @@ import org.junit.jupiter.api.Test;
 
 /** Sets, their variants, and the disks of each VM. */
 @Tag("slow")
-@Tag("hosts")
 class SetsTest extends SetFixture {
   private static final String SCRATCH =
       "{'name': 'scratch', 'empty': true, 'sizeBytes': 10737418240}";

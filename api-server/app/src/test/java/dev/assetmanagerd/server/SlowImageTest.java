@@ -37,7 +37,6 @@ import org.junit.jupiter.api.io.TempDir;
  * together, so the tests wait once.
  */
 @Tag("slow")
-@Tag("hosts")
 class SlowImageTest {
   private static final int PIECES = 100;
   private static final int PIECE_BYTES = 10_000;

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.Test;
 
 /** Agents publish the files of VMs, and others resume them. */
 @Tag("slow")
-@Tag("hosts")
 class SnapshotsTest extends SnapshotFixture {
 
   @Test

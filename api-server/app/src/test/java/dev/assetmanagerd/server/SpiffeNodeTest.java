@@ -38,7 +38,6 @@ import picocli.CommandLine;
 
 /** A node with {@code TLS_MODE=spiffe}, the default, and an agent that starts and stops. */
 @Tag("slow")
-@Tag("servers")
 class SpiffeNodeTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final String NODE = "spiffe://example/assetmanagerd";

@@ -25,7 +25,6 @@ import picocli.CommandLine;
 
 /** Runs {@code cluster sysdump} for a running node. */
 @Tag("slow")
-@Tag("commands")
 class SysdumpTest {
   private static final String NODE = "sysdump/nodes/n1/";
 

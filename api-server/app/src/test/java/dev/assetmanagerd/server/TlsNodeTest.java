@@ -56,7 +56,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node with {@code TLS_MODE=file}, and the callers that it accepts. */
 @Tag("slow")
-@Tag("servers")
 class TlsNodeTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final String LIST = "/asset.v1.AssetManagerService/ListAssets";

@@ -8,7 +8,6 @@ import org.junit.jupiter.api.Test;
 
 /** Each quota has room for one save of a MiB, but not for two. */
 @Tag("slow")
-@Tag("hosts")
 class VmQuotasTest extends VmFixture {
   @Test
   void saveFitsInPlaceOfTheLastOneButACheckpointDoesNot() throws Exception {

@@ -30,7 +30,6 @@ import org.slf4j.LoggerFactory;
 
 /** What a host does with a VM's settings and its pulled image. ContainerImageTest boots them. */
 @Tag("slow")
-@Tag("hosts")
 class VmSettingsTest extends SnapshotFixture {
   private static final String SECRET = "hunter2-of-this-vm";
   private static final String SETTINGS = ", 'settings': {'env': {'PASSWORD': '" + SECRET + "'}}";

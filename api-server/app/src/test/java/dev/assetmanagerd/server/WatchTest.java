@@ -46,7 +46,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("commands")
 @Timeout(180)
 class WatchTest {
   private static final String ASSETS = "asset.v1.AssetManagerService/";

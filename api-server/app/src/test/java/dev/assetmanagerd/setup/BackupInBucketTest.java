@@ -21,7 +21,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Reads backups by their URLs, as {@code backup restore} and {@code backup verify} do. */
 @Tag("slow")
-@Tag("commands")
 class BackupInBucketTest {
   @TempDir private Path directory;
 

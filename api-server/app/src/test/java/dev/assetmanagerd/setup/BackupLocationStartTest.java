@@ -18,7 +18,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("commands")
 class BackupLocationStartTest {
   private static final String LOCATION = "BACKUP_LOCATION";
 

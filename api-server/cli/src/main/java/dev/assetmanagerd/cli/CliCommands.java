@@ -104,9 +104,13 @@ public final class CliCommands {
   }
 
   private static void addPreprocessors(CommandLine command) {
-if (command.getSubcommands().isEmpty()) {AssetNames.addOption(command.getCommandSpec());} else if (command.getCommandSpec().options().stream().anyMatch(option -> !option.usageHelp() && !option.versionHelp())) {
-// Other groups reject every option that stands before their subcommands.
-LeadingOptions.passToSubcommands(command.getCommandSpec());}
+    if (command.getSubcommands().isEmpty()) {
+      AssetNames.addOption(command.getCommandSpec());
+    } else if (command.getCommandSpec().options().stream()
+        .anyMatch(option -> !option.usageHelp() && !option.versionHelp())) {
+      // Other groups reject every option that stands before their subcommands.
+      LeadingOptions.passToSubcommands(command.getCommandSpec());
+    }
     command.getSubcommands().values().forEach(CliCommands::addPreprocessors);
   }
 

@@ -30,7 +30,8 @@ final class LeadingOptions {
     while (next < arguments.size() && !parent.subcommands().containsKey(arguments.get(next))) {
       String word = arguments.get(next);
       OptionSpec option = parent.optionsMap().get(word);
-      if (!word.startsWith("-") || (option != null && (option.usageHelp() || option.versionHelp()))) {
+      if (!word.startsWith("-")
+          || (option != null && (option.usageHelp() || option.versionHelp()))) {
         return arguments;
       }
       int end = Math.min(arguments.size(), next + 1 + (option == null ? 0 : option.arity().min()));
@@ -43,7 +44,9 @@ final class LeadingOptions {
     List<String> rest = arguments.subList(next + 1, arguments.size());
     List<String> moved = new ArrayList<>(List.of(arguments.get(next)));
     // An option may stand in both places, but the subcommand accepts it only once.
-    options.stream().filter(option -> Collections.indexOfSubList(rest, option) < 0).forEach(moved::addAll);
+    options.stream()
+        .filter(option -> Collections.indexOfSubList(rest, option) < 0)
+        .forEach(moved::addAll);
     moved.addAll(rest);
     return moved;
   }

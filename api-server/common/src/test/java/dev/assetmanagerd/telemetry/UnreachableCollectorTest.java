@@ -36,7 +36,6 @@ import org.slf4j.LoggerFactory;
 /** Calls are served as usual while no collector takes their traces. */
 @Timeout(120)
 @Tag("slow")
-@Tag("servers")
 class UnreachableCollectorTest {
   /** More spans than may wait to be sent. */
   private static final int CALLS = 6000;

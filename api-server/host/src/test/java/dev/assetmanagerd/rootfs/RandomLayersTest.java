@@ -20,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Compares random stacks of layers with what umoci unpacks. Needs root, for owners and devices. */
 @Tag("slow")
-@Tag("commands")
 class RandomLayersTest {
   private static final int FIRST_SEED = Integer.getInteger("layers.seed", 1);
   private static final int COUNT = Integer.getInteger("layers.count", 40);

@@ -26,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
  * Registers objects that are in S3 already. Their bytes are read only if S3 has no digest of them.
  */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class RegisteringFromObjectStoreTest {
   private static final byte[] BYTES = bytes(700_000, 1);

@@ -62,7 +62,6 @@ import org.slf4j.LoggerFactory;
 
 /** Backups of a real registry in real directories and buckets. */
 @Tag("slow")
-@Tag("servers")
 class BackupFeatureTest {
   private static final int KEEP = 2;
 

@@ -58,7 +58,7 @@ class BuildCoordinatorTest {
   private final ExecutorService worker = Executors.newSingleThreadExecutor();
   private final LinkedBlockingQueue<Asset> registered = new LinkedBlockingQueue<>();
   private TestContext coordinator;
-private JobRunner runner;
+  private JobRunner runner;
 
   @BeforeEach
   void start() {
@@ -82,7 +82,7 @@ private JobRunner runner;
 
   private TestContext coordinator(BuildSettings settings, LongSupplier nanoTime) {
     TestContext context = new TestContext(registry);
-runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
+    runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
     var results = new BuildResults(settings, context.node.registry(), this::register, worker);
     runner.start(new BuildCoordinator(context.node, settings, builderd, results, runner, nanoTime));
     return context;
@@ -165,13 +165,13 @@ runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(
     return registry.query(view -> view.builds().find(key)).orElseThrow();
   }
 
-/** Lets the coordinator take its next steps, if it leads. */
-private void awaitRuns() {
-for (int run = 0; run < 5; run++) {
-runner.wake();
-CompletableFuture.runAsync(() -> {}, runner).join();
-}
-}
+  /** Lets the coordinator take its next steps, if it leads. */
+  private void awaitRuns() {
+    for (int run = 0; run < 5; run++) {
+      runner.wake();
+      CompletableFuture.runAsync(() -> {}, runner).join();
+    }
+  }
 
   private void lead() {
     coordinator.leader.onLeaderReady(TERM);

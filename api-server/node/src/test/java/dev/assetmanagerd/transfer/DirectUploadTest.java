@@ -48,7 +48,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Clients upload directly to a real S3 server, with plain HTTP. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class DirectUploadTest {
   private static final int SIZE = 300_000;

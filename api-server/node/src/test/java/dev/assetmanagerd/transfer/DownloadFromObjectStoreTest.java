@@ -20,7 +20,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class DownloadFromObjectStoreTest {
   private static final int SIZE = 900_000;

@@ -36,7 +36,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Uploads to S3 from a node whose spool directory is a small file system. Needs root. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class FullSpoolTest {
   private static final int KIB = 1 << 10;

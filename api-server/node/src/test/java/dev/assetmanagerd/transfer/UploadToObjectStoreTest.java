@@ -38,7 +38,6 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /** Uploads to S3 through a faulty network: an asset has all its bytes, or it is not registered. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class UploadToObjectStoreTest {
   static final List<Fault> FAULTS =

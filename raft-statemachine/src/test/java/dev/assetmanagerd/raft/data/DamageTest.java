@@ -44,7 +44,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A node with a damaged data directory names the damage and does not start. */
 @Tag("slow")
-@Tag("servers")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DamageTest {
   private static final long SNAPSHOT_THRESHOLD = 300;

@@ -14,7 +14,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Moves the data of a stopped node aside, so that it can start again with an empty directory. */
 @Tag("slow")
-@Tag("servers")
 class NodeDataTest {
   @TempDir private Path root;
 

@@ -26,7 +26,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("servers")
 class RestoredDirectoryTest {
   private static final String LINEAGE = "restored-1";
 

@@ -24,7 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
  * stops.
  */
 @Tag("slow")
-@Tag("servers")
 class SnapshotInstallTest {
   @TempDir private Path root;
 

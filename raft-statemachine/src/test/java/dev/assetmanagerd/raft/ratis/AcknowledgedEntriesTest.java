@@ -48,7 +48,6 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>The test plays the leaders. The follower is a server of Ratis with the product's settings.
  */
 @Tag("slow")
-@Tag("servers")
 class AcknowledgedEntriesTest {
   private static final int ROUNDS = 50;
   private static final long TIMEOUT_SECONDS = 20;

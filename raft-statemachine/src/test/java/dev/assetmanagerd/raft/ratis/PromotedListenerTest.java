@@ -38,7 +38,6 @@ import org.junit.jupiter.params.provider.ValueSource;
     value = 60,
     threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // a thread may also wait for a lock
 @Tag("slow")
-@Tag("servers")
 class PromotedListenerTest {
   @TempDir private Path root;
 

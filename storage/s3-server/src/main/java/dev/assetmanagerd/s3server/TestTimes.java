@@ -8,15 +8,16 @@ import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Appends the wall and CPU seconds of each test class to the file that ASSETMANAGERD_TEST_TIMES
- * names. The CPU time includes the processes that the class starts. JUnit finds this class by
- * itself.
+ * names. The CPU time includes the processes that the class starts. A second file, with the suffix
+ * ".methods", lists the test methods that ran. JUnit finds this class by itself.
  */
-public final class TestTimes implements BeforeAllCallback, AfterAllCallback {
+public final class TestTimes implements BeforeAllCallback, AfterEachCallback, AfterAllCallback {
   private static final @Nullable String FILE = System.getenv("ASSETMANAGERD_TEST_TIMES");
   private static final double TICKS_PER_SECOND = 100;
 
@@ -42,6 +43,17 @@ public final class TestTimes implements BeforeAllCallback, AfterAllCallback {
               (ticks() - startTicks) / TICKS_PER_SECOND,
               context.getRequiredTestClass().getName().replace("dev.assetmanagerd.", ""));
       Files.writeString(Path.of(FILE), line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    }
+  }
+
+  @Override
+  public void afterEach(ExtensionContext context) throws IOException {
+    if (FILE != null) {
+      Files.writeString(
+          Path.of(FILE + ".methods"),
+          context.getRequiredTestMethod() + "\n",
+          StandardOpenOption.CREATE,
+          StandardOpenOption.APPEND);
     }
   }
 

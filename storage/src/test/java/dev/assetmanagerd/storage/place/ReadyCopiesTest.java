@@ -37,7 +37,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("hosts")
 class ReadyCopiesTest {
   private static final int LARGE = (int) ReadyCopies.LARGE_BYTES + 1000;
 

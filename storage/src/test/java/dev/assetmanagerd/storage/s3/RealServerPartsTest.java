@@ -11,7 +11,6 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 @Tag("slow")
-@Tag("servers")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")

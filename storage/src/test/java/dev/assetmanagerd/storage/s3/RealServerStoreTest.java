@@ -28,7 +28,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
-@Tag("servers")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")

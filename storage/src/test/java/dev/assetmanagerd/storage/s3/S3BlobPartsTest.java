@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class S3BlobPartsTest extends BlobPartsContract {
   @TempDir private Path temp;

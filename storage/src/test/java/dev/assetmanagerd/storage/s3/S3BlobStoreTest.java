@@ -30,7 +30,6 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 
 @Timeout(120)
 @Tag("slow")
-@Tag("servers")
 class S3BlobStoreTest extends BlobStoreContract {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 12_345);
 

@@ -31,7 +31,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class S3DirectUploadsTest {
   private static final String UPLOAD = "01ARZ3NDEKTSV4RRFFQ69G5FAV";

@@ -47,7 +47,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** With a broken connection to the store, every call ends in time, and no wrong blob is stored. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 @Execution(ExecutionMode.CONCURRENT)
 class S3FaultsTest {
@@ -333,7 +332,9 @@ class S3FaultsTest {
       ByteBuffer head = ByteBuffer.allocate(1000);
       assertThat(channel.read(head)).isPositive();
       int before = proxy.requests().size();
-      await("no request while the reader pauses").during(SHORT_TIMEOUT.plusMillis(600)).until(() -> proxy.requests().size() == before);
+      await("no request while the reader pauses")
+          .during(SHORT_TIMEOUT.plusMillis(600))
+          .until(() -> proxy.requests().size() == before);
       byte[] rest = Channels.newInputStream(channel).readAllBytes();
 
       assertThat(head.position() + rest.length).isEqualTo(content.length);

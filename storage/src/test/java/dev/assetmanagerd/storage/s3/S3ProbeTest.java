@@ -37,7 +37,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Servers with fewer features than S3. The proxy simulates them. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class S3ProbeTest {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 1000);

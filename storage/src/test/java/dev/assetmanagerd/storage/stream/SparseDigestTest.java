@@ -59,7 +59,6 @@ class SparseDigestTest {
 
   /** The files are large enough for several parts, and for direct I/O. */
   @Tag("slow")
-  @Tag("hosts")
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
   void bytesAndDigestDoNotDependOnHowDataAndZerosArrive(int seed) throws IOException {

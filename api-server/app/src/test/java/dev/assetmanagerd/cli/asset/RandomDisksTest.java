@@ -22,7 +22,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * extend a run, set disks.seed and disks.count.
  */
 @Tag("slow")
-@Tag("commands")
 class RandomDisksTest {
   private static final int BLOCK = 4096;
   private static final List<String> TAR_FORMATS =

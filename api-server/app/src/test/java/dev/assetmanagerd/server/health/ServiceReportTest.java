@@ -38,7 +38,6 @@ class ServiceReportTest {
 
   @Test
   @Tag("slow")
-  @Tag("hosts")
   void systemdGetsReportsFromStartToStop() throws Exception {
     Process node = serve();
     try {

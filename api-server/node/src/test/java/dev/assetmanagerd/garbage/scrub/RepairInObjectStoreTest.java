@@ -46,7 +46,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * place.
  */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class RepairInObjectStoreTest {
   private static final long TERM = 1;

@@ -54,7 +54,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Tag("hosts")
 class ScrubbingTest {
   private static final long TERM = 1;
   private static final int SIZE = 5_000_000; // more than one range

@@ -89,7 +89,6 @@ class CopiesAheadTest {
 
   @Test
   @Tag("slow")
-  @Tag("hosts")
   void deletedImageLosesItsCopies() {
     prepare("vm-1", "");
     awaitReady(1);
@@ -102,7 +101,6 @@ class CopiesAheadTest {
 
   @Test
   @Tag("slow")
-  @Tag("hosts")
   void labelledImageIsReadyForItsFirstVm() throws IOException {
     Files.createDirectories(service.vmRoot);
     var unused =
@@ -147,7 +145,6 @@ class CopiesAheadTest {
 
   @Test
   @Tag("slow")
-  @Tag("hosts")
   void copiesGoWhenTheirBlobIsReplaced() throws IOException {
     assertThat(prefetch("image").getReadyCopies()).isEqualTo(1);
 
@@ -161,7 +158,6 @@ class CopiesAheadTest {
 
   @Test
   @Tag("slow")
-  @Tag("hosts")
   void copyingStopsWhenTheImageIsDeleted() {
     prepare("vm-1", "64");
     var unused = service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("image").build());

@@ -47,7 +47,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The cache and the ready copies of one host, whose store is remote. */
 @Tag("slow")
-@Tag("hosts")
 class HostDiskTest {
   private static final int LARGE = 17 << 20;
   private static final int SMALL = 100_000;

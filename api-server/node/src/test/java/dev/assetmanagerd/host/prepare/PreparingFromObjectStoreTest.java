@@ -32,7 +32,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Preparing cached assets does not need the store, which may be remote or unreachable. */
 @Tag("slow")
-@Tag("servers")
 @Timeout(60)
 class PreparingFromObjectStoreTest {
   private static final int SIZE = 900_000;

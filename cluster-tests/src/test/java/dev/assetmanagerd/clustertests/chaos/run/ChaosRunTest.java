@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Finds one planted bug as a sample. {@code cluster-tests/chaos bugs} looks for all of them. */
 @Tag("slow")
 @Timeout(480)
-@Tag("bugs")
+@Tag("faults")
 class ChaosRunTest {
   private static final long SEED = PlantedBug.SEED;
 
