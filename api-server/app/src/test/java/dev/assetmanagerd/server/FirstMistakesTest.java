@@ -177,6 +177,28 @@ class FirstMistakesTest extends VmFixture {
   }
 
   @Test
+  void habitsFromContainersLeadToPullAndPrepare() {
+    for (String kernel : new String[] {"", " --kernel kernel"}) {
+      assertThat(run(2, node, "vm create habit --from nginx:latest" + kernel))
+          .contains("run: assetmanagerd asset pull nginx:latest --init");
+    }
+    for (String line :
+        new String[] {
+          "create habit -e KEY=hunter2",
+          "create habit --env=KEY=hunter2",
+          "start habit -e KEY=hunter2"
+        }) {
+      assertThat(run(2, node, "vm " + line))
+          .contains("assetmanagerd vm prepare")
+          .doesNotContain("hunter2");
+    }
+    newVm("habit");
+    assertThat(run(2, a.api, "vm start habit")).contains("vm prepare habit --target DIR");
+    assertThat(follow(2, a.api, "vm start habit --target " + vm(a, "habit")))
+        .contains("rootfs.ext4");
+  }
+
+  @Test
   void diskImagesAreSentToAssetImport() throws Exception {
     byte[] disk = new byte[MIB];
     ByteBuffer.wrap(disk)

@@ -130,6 +130,7 @@ public final class CliCommands {
                 .toList();
       }
       message += meant.isEmpty() ? "" : " (did you mean " + String.join(" or ", meant) + "?)";
+      message = UnknownCommand.misplacedOption(command, word).orElse(message);
     }
     command
         .getErr()

@@ -19,6 +19,11 @@ public record TypedCommand(ParseResult parsed) {
     return "assetmanagerd " + quoted(words);
   }
 
+  /** Errors end up in logs, where a guest's variables do not belong. */
+  public static boolean mayHoldSecrets(List<String> words) {
+    return words.stream().anyMatch(MAY_HOLD_SECRETS.asMatchPredicate());
+  }
+
   private static String quoted(List<String> words) {
     return Table.shown(
         words.stream()
@@ -49,8 +54,7 @@ public record TypedCommand(ParseResult parsed) {
   /** The same command with options added or replaced. Takes pairs of a name and a value. */
   public String with(String... options) {
     List<String> words = arguments();
-    // Errors end up in logs, where a guest's variables do not belong.
-    if (words.stream().anyMatch(MAY_HOLD_SECRETS.asMatchPredicate())) {
+    if (mayHoldSecrets(words)) {
       return "the same command with " + quoted(List.of(options));
     }
     for (int i = 0; i < options.length; i += 2) {

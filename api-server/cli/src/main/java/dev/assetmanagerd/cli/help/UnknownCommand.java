@@ -21,6 +21,8 @@ public final class UnknownCommand {
           .putAll("delete", "rm", "del", "remove", "destroy")
           .putAll("get", "show", "inspect", "info", "describe")
           .putAll("create", "new", "fork", "clone")
+          .putAll("prepare", "start", "run", "boot", "resume")
+          .putAll("watch", "events")
           .putAll("save", "snapshot", "checkpoint", "pause", "suspend")
           .putAll("upload", "push")
           .putAll("import", "load")
@@ -56,6 +58,27 @@ public final class UnknownCommand {
         .toList();
   }
 
+  /**
+   * Explains an unknown option that exactly one other command of the same group has. The option's
+   * value is left out, because it may be a guest's secret.
+   */
+  public static Optional<String> misplacedOption(CommandLine command, String word) {
+    CommandLine group = command.getParent();
+    if (group == null || group.getParent() == null || !word.matches("(?s)-.+")) {
+      return Optional.empty();
+    }
+    String option = word.startsWith("--") ? word.split("=", 2)[0] : word.substring(0, 2);
+    List<CommandLine> others =
+        group.getSubcommands().values().stream()
+            .filter(other -> other.getCommandSpec().optionsMap().containsKey(option))
+            .toList();
+    return others.size() != 1 || others.contains(command)
+        ? Optional.empty()
+        : Optional.of(
+            "Unknown option: '%s' (it is an option of \"%s\")"
+                .formatted(option, others.get(0).getCommandSpec().qualifiedName()));
+  }
+
   private static Optional<CommandLine> named(CommandLine group, String word) {
     return Stream.concat(Stream.of(word), SYNONYMS.get(word).stream())
         .flatMap(name -> Stream.ofNullable(group.getSubcommands().get(name)))
@@ -84,6 +107,12 @@ public final class UnknownCommand {
       rest.addAll(0, List.of(name, "--from", "vm:" + source));
     } else if (path.equals("vm save") && typed.matches("snapshot|checkpoint") && parameters == 2) {
       rest.add(1, "--checkpoint");
+    } else if (path.endsWith(" prepare")
+        && rest.stream().noneMatch(word -> word.startsWith("--target"))) {
+      rest.addAll((int) parameters, List.of("--target", "DIR"));
+    }
+    if (TypedCommand.mayHoldSecrets(rest)) {
+      return List.of(TypedCommand.format(List.of(path.split(" "))));
     }
     return List.of(
         TypedCommand.format(

@@ -97,9 +97,14 @@ final class VmCreateCommand extends VmCommand {
               + ". Choose another name. To look at the existing VM, run: "
               + typed().another("vm", "get", name));
     }
-    if (!failure.isAbout("from", "checkpoint", "--kernel")
+    if (!failure.isAbout("from", "--from", "checkpoint", "--kernel")
         || failure.code() == Status.Code.FAILED_PRECONDITION) {
       return Optional.empty();
+    }
+    if (from.matches("(?!vm:|name:)[^:]+:.+")) {
+      return Optional.of(
+          "--from: \"%s\" looks like a container image. Pull it first, and give --from the id that the pull prints. To pull it, run: %s"
+              .formatted(from, typed().another("asset", "pull", from, "--init")));
     }
     if (!image.areGiven() && exists(client, from)) {
       return Optional.of(
