@@ -1,6 +1,7 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.VmSummary;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,7 +94,9 @@ public final class ChangeHistory {
       weight +=
           OBJECT_BYTES
               + change.getSerializedSize()
-              + (long) LABEL_BYTES * change.getAsset().getLabelsCount();
+              + (long) LABEL_BYTES * change.getAsset().getLabelsCount()
+              + weight(change.getVm().getBefore())
+              + weight(change.getVm().getAfter());
     }
     long now = nanoClock.getAsLong();
     entries.put(index, new Entry(changes, weight, now));
@@ -102,6 +105,11 @@ public final class ChangeHistory {
         || (!entries.isEmpty() && now - entries.firstEntry().getValue().nanos() > KEPT.toNanos())) {
       forgetOldest();
     }
+  }
+
+  private static long weight(VmSummary vm) {
+    long entries = (long) vm.getOptions().getLabelsCount() + vm.getOptions().getRequiresCount();
+    return vm.hasOptions() ? OBJECT_BYTES + LABEL_BYTES * entries : 0;
   }
 
   private void forgetOldest() {

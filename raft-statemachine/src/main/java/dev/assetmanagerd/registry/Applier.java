@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AncestryRows;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LeaseHosts;
+import dev.assetmanagerd.registry.table.Progress;
 import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.registry.table.Tally;
@@ -69,7 +70,7 @@ final class Applier {
     formatLevel = migrations.level();
     epochTerm = 0;
     audit.reload(formatLevel);
-    changes.forgetAssets();
+    changes.reload(formatLevel, Progress.read(sql).clock().millis());
   }
 
   ChangeCapture changes() {
@@ -128,7 +129,7 @@ final class Applier {
   List<Outcome> apply(LogEntry entry, long clockMillis, long index) {
     long wallSeconds = Math.floorDiv(entry.getWallTimeMillis(), 1000L);
     List<Outcome> outcomes = new ArrayList<>(entry.getCommandsCount());
-    changes.beginEntry();
+    changes.beginEntry(clockMillis);
     beginEpoch(entry);
     for (Command command : entry.getCommandsList()) {
       // A new one for each command: the one before may have raised the level.
@@ -144,10 +145,11 @@ final class Applier {
       if (audit.wants(command, outcome)) {
         audit.add(requireNonNull(RegistryFeatures.typeOf(command)).eventOf(command, outcome));
       }
-      changes.endCommand(index, entry.getWallTimeMillis());
+      changes.endCommand(command, index, entry.getWallTimeMillis());
       outcomes.add(outcome);
       beginEpoch(entry); // the command may have raised the level
     }
+    changes.endEntry(index, entry.getWallTimeMillis());
     audit.end(entry, clockMillis, index);
     return outcomes;
   }
@@ -202,6 +204,7 @@ final class Applier {
   private void raise(EntryTime time, int level) {
     migrations.raise(formatLevel, level, time.clockMillis());
     formatLevel = level;
+    changes.reload(level, time.clockMillis());
     // Only when the trail begins: reloading it later would lose what is not saved yet.
     if (!time.has(Feature.AUDIT) && Feature.AUDIT.isIn(level)) {
       audit.reload(level);

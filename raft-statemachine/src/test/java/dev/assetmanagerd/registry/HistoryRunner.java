@@ -74,6 +74,7 @@ final class HistoryRunner implements AutoCloseable {
     int prefix = random.nextInt(entries.size());
     Path copy = directory.resolve("copy");
     Model model = new Model();
+    WatchedVms watched = new WatchedVms();
     Map<String, Outcome> firstReplies = new HashMap<>();
     List<List<Outcome>> outcomesOfOne = new ArrayList<>();
     for (int i = 0; i < entries.size(); i++) {
@@ -87,6 +88,9 @@ final class HistoryRunner implements AutoCloseable {
       Invariants.quickly(besideOne);
       equal("references after entry " + i, references(besideOne), references(model));
       equal("the VM after entry " + i, managedVm(model.clock), model.managed.text());
+      watched.check(
+          one.writer().changes().orElseThrow(),
+          new VmRows(besideOne, FormatLevels.HIGHEST, model.clock));
       outcomesOfOne.add(given);
     }
     String hash = StateHash.of(besideOne);

@@ -4,11 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.raft.ChangeHistory;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.watch.Watches;
 import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.VmDetail;
+import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
+import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import io.grpc.stub.StreamObserver;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
@@ -93,6 +98,48 @@ class WatchCommandTest {
       assertThat(exitCode).succeedsWithin(PATIENCE);
       assertThat(printed.toString()).startsWith("2023-11-14T22:13:20Z ");
     }
+  }
+
+  @Test
+  void vmWatchFiltersAndPassesOverANodeThatDoesNotKnowVms(@TempDir Path one, @TempDir Path two) {
+    var older =
+        new WatchServiceGrpc.WatchServiceImplBase() {
+          @Override
+          public void watchAssets(
+              WatchAssetsRequest request, StreamObserver<WatchAssetsResponse> response) {
+            response.onError(ApiErrors.invalid("kinds", "6", "is not a kind of change"));
+          }
+        };
+    try (ServiceFixture old = ServiceFixture.in(one, older);
+        Watches watches = new Watches(old.registry, history, () -> OptionalLong.of(0), nanos::get);
+        ServiceFixture node = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(watches))) {
+      Change wanted = claim("web", "h1", "a");
+      history.add(
+          1,
+          List.of(
+              claim("db", "h1", "a"), claim("web", "h2", "a"), claim("web", "h1", "b"), wanted));
+      history.applied(1);
+      PrintWriter out = new PrintWriter(printed);
+      String line =
+          "vm watch web --host=h1 --label=team=a --after=0 --endpoint=127.0.0.1:%d,127.0.0.1:%d"
+              .formatted(old.port(), node.port());
+      var exitCode = CompletableFuture.supplyAsync(() -> CliRun.execute(out, out, line.split(" ")));
+      awaitLines(1);
+      out.close();
+      history.add(2, List.of(wanted));
+      history.applied(2);
+
+      assertThat(exitCode).succeedsWithin(PATIENCE).isEqualTo(0);
+      assertThat(printed.toString()).hasLineCount(1).contains("web  claimed owner=h1 head=of-a");
+    }
+  }
+
+  private static Change claim(String name, String host, String team) {
+    Change.Builder change = Change.newBuilder().setKind(Change.Kind.KIND_VM).setId(name);
+    var vm = change.getVmBuilder().addEvents(VmDetail.Event.EVENT_CLAIMED).getAfterBuilder();
+    vm.setHeadId("of-" + team).getOwnerBuilder().setHost(host);
+    vm.getOptionsBuilder().putLabels("team", team);
+    return change.build();
   }
 
   private static void stop(Watches node) {

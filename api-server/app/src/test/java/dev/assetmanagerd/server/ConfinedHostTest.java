@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
@@ -27,6 +28,7 @@ import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import dev.assetmanagerd.watch.v1.Change;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
@@ -326,6 +328,29 @@ class ConfinedHostTest {
 
     assertThat(there.resolve("memory")).hasBinaryContent(memory);
     run(node, SCHEDULER, "vm delete moved --force");
+  }
+
+  @Test
+  void hostWatchesAVmOnlyWhileItIsAssignedToIt() throws Exception {
+    var filter = VmWatchTest.ofVms().addVmNames("watched");
+    Channel first = channel(node.port, INTRUDER);
+    run(node, SCHEDULER, "vm create watched --from image --host intruder");
+    run(node, SCHEDULER, "vm update watched --host owner");
+    run(node, SCHEDULER, "vm update watched --keep 3");
+
+    assertThat(VmWatchTest.history(first, filter))
+        .extracting(Change::getAction, Change::hasVm)
+        .containsExactly(tuple(Change.Action.ACTION_REMOVED, false));
+    List<Change> ofSecond = VmWatchTest.history(channel(owner.api.port, ORCHESTRATOR), filter);
+    assertThat(ofSecond)
+        .extracting(Change::getAction)
+        .containsExactly(Change.Action.ACTION_ADDED, Change.Action.ACTION_CHANGED);
+    assertThat(ofSecond.toString()).doesNotContain("intruder");
+    assertThat(VmWatchTest.history(channel(owner.api.port, "/service/metald"), filter)).isEmpty();
+    assertThat(VmWatchTest.history(channel(node.port, SCHEDULER), filter)).hasSize(3);
+    assertThatThrownBy(() -> VmWatchTest.history(first, filter.setVmHost("owner")))
+        .hasMessageContaining("CONFINE_VMS");
+    run(node, SCHEDULER, "vm delete watched");
   }
 
   @Test

@@ -23,7 +23,7 @@ public final class ChangeWatcher {
 
   private final NodeClient client;
   private final WatchAssetsRequest.Builder request;
-  private final Set<Endpoint> withoutHistory = new HashSet<>();
+  private final Set<Endpoint> refused = new HashSet<>();
   private Deadline giveUp = NodeClient.after(Duration.ZERO);
   private boolean connected;
 
@@ -64,12 +64,17 @@ public final class ChangeWatcher {
 
   private boolean mayResume(CallFailedException failure) {
     return switch (failure.code()) {
-      case OUT_OF_RANGE ->
-          (withoutHistory.add(client.lastEndpoint()) || !giveUp.isExpired())
-              && !withoutHistory.containsAll(client.endpoints());
-      case UNAUTHENTICATED, PERMISSION_DENIED, INVALID_ARGUMENT -> false;
+      case OUT_OF_RANGE -> anotherNodeMayServe();
+      // During an upgrade, only some nodes know a new kind.
+      case INVALID_ARGUMENT -> failure.isAbout("kinds") && anotherNodeMayServe();
+      case UNAUTHENTICATED, PERMISSION_DENIED -> false;
       default -> !giveUp.isExpired();
     };
+  }
+
+  private boolean anotherNodeMayServe() {
+    return (refused.add(client.lastEndpoint()) || !giveUp.isExpired())
+        && !refused.containsAll(client.endpoints());
   }
 
   /** Reads the stream of one node, and returns the last position. */
@@ -84,7 +89,7 @@ public final class ChangeWatcher {
       request.setAfter(response.getPosition());
       giveUp = NodeClient.after(RESUME_TIMEOUT);
       connected = true;
-      withoutHistory.clear();
+      refused.clear();
     }
     return position();
   }

@@ -18,12 +18,15 @@ import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.HostRights;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SignSnapshotRequest;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.VmSummary;
+import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Optional;
@@ -122,6 +125,11 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
         && setOf(request).filter(set -> !set.hasVm() || set.getClaim() == 0).isPresent()) {
       return Optional.of(denied("vm: a host may only save the VMs that it owns, with \"vm save\""));
     }
+    // The filter would reveal where a VM came from, or where it went.
+    if (request instanceof WatchAssetsRequest watch
+        && !List.of("", rights.host()).contains(watch.getVmHost())) {
+      return Optional.of(denied("vm_host: a host may only watch its own VMs"));
+    }
     References named = References.of(request);
     return named.vms().stream()
         .filter(vm -> !rights.has(vm))
@@ -205,7 +213,7 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
       return Optional.of(message).filter(any -> !hides(asset));
     }
     if (message instanceof Change change) {
-      return visiblePart(change);
+      return change.hasVm() ? visiblePartOfVm(change) : visiblePart(change);
     }
     Message.Builder shown = message.toBuilder();
     if (message instanceof DescribeAssetsResponse described) {
@@ -272,6 +280,33 @@ record Confinement(RegistryView view, Caller caller, HostRights rights) {
                 .clearDetail()
                 .setAsset(Asset.newBuilder().setId(change.getId()).setType(asset.getType()))
                 .build());
+  }
+
+  /**
+   * A host sees a VM only as it was while assigned to that host, and only while it still is. When
+   * it loses the VM, it learns that fact alone, as it would from GetVm.
+   */
+  private Optional<Message> visiblePartOfVm(Change change) {
+    String name = change.getId();
+    VmSummary after = change.getVm().getAfter();
+    boolean had = isAssigned(change.getVm().getBefore());
+    Change.Builder shown = change.toBuilder();
+    if (!isAssigned(after)) {
+      return had
+          ? Optional.of(shown.setAction(Change.Action.ACTION_REMOVED).clearVm().build())
+          : Optional.empty();
+    }
+    if (!had) {
+      shown.setAction(Change.Action.ACTION_ADDED).getVmBuilder().clearBefore();
+    }
+    return rights.has(name)
+            && after.getUid().equals(VmRows.uid(name, view.snapshots().vms().get(name)))
+        ? Optional.of(shown.build())
+        : Optional.empty();
+  }
+
+  private boolean isAssigned(VmSummary vm) {
+    return !rights.host().isEmpty() && rights.host().equals(vm.getHost());
   }
 
   private boolean hides(Asset asset) {

@@ -5,7 +5,9 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.VmSummary;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -16,6 +18,8 @@ record ChangeFilter(
     AssetType type,
     Map<String, String> labels,
     Set<String> ids,
+    Set<String> vmNames,
+    String vmHost,
     boolean brief) {
   private static final int IDS_MAX = 1000;
 
@@ -26,25 +30,55 @@ record ChangeFilter(
         throw ApiErrors.invalid("kinds", Integer.toString(kind), "is not a kind of change");
       }
     }
-    if (request.getIdsCount() > IDS_MAX) {
-      throw ApiErrors.invalid(
-          "ids", "has %d ids; at most %d are allowed".formatted(request.getIdsCount(), IDS_MAX));
+    if ((request.getVmNamesCount() > 0 || !request.getVmHost().isEmpty())
+        && !request.getKindsList().contains(Change.Kind.KIND_VM)) {
+      throw ApiErrors.invalid("kinds", "must include KIND_VM if vm_names or vm_host is set");
     }
     return new ChangeFilter(
         Set.copyOf(request.getKindsList()),
         Fields.anyType("type", request.getTypeValue()),
         Fields.labels("label_selector", request.getLabelSelectorMap()),
-        request.getIdsList().stream().map(id -> Fields.id("ids", id)).collect(Collectors.toSet()),
+        ids("ids", request.getIdsList()),
+        ids("vm_names", request.getVmNamesList()),
+        Fields.text("vm_host", request.getVmHost(), Fields.MAX_NAME_CHARS),
         request.getBriefSnapshots());
+  }
+
+  private static Set<String> ids(String field, List<String> ids) {
+    if (ids.size() > IDS_MAX) {
+      throw ApiErrors.invalid(
+          field, "has %d ids; at most %d are allowed".formatted(ids.size(), IDS_MAX));
+    }
+    return ids.stream().map(id -> Fields.id(field, id)).collect(Collectors.toSet());
   }
 
   boolean passes(Change change) {
     Asset asset = change.getAsset();
-    return (kinds.isEmpty() || kinds.contains(change.getKind()))
+    return (kinds.isEmpty() ? !change.hasVm() : kinds.contains(change.getKind()))
         && (type == AssetType.ASSET_TYPE_UNSPECIFIED || type == asset.getType())
         && !(brief && isNew(change, AssetType.ASSET_TYPE_SNAPSHOT_FILE))
         && (ids.isEmpty() || ids.contains(asset.getId()))
-        && (matches(asset.getLabelsMap()) || matches(change.getLabels().getBeforeMap()));
+        && (change.hasVm() ? passesAsVm(change) : passesAsAsset(change));
+  }
+
+  private boolean passesAsAsset(Change change) {
+    return vmNames.isEmpty()
+        && vmHost.isEmpty()
+        && (matches(change.getAsset().getLabelsMap())
+            || matches(change.getLabels().getBeforeMap()));
+  }
+
+  /** A watcher also learns of the change with which a VM leaves its selection. */
+  private boolean passesAsVm(Change change) {
+    return (vmNames.isEmpty() || vmNames.contains(change.getId()))
+        && (selects(change.getVm().getBefore()) || selects(change.getVm().getAfter()));
+  }
+
+  private boolean selects(VmSummary vm) {
+    return matches(vm.getOptions().getLabelsMap())
+        && (vmHost.isEmpty()
+            || vmHost.equals(vm.getHost())
+            || vmHost.equals(vm.getOwner().getHost()));
   }
 
   private static boolean isNew(Change change, AssetType type) {

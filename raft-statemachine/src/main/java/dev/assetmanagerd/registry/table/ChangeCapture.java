@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.table;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.watch.v1.BuildDetail;
 import dev.assetmanagerd.watch.v1.Change;
@@ -16,8 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Notes what commands do to assets, leases, builds and channels, for those who watch. Every replica
- * notes the same.
+ * Notes what commands do to assets, leases, builds, channels and VMs, for those who watch. Every
+ * replica notes the same.
  *
  * <p>Temporary triggers report the rows, so no command can forget to, and the file stays as it is.
  * Commands report channels and labels themselves, because a trigger cannot tell what a whole
@@ -53,6 +54,7 @@ public final class ChangeCapture {
       Comparator.comparingInt(Noted::rank).thenComparing(noted -> noted.columns().get(0));
 
   private final Sql sql;
+  private final VmCapture vms;
   private final List<Noted> ofCommand = new ArrayList<>();
   private final List<Change.Builder> reported = new ArrayList<>();
   private final List<Change> ofEntry = new ArrayList<>();
@@ -69,6 +71,7 @@ public final class ChangeCapture {
 
   public ChangeCapture(Sql sql) {
     this.sql = sql;
+    this.vms = new VmCapture(sql);
     watch(
         Change.Kind.KIND_ASSET,
         ASSET,
@@ -158,11 +161,21 @@ public final class ChangeCapture {
   }
 
   /** Call this after each command, while its assets are as it left them. */
-  public void endCommand(long index, long wallMillis) {
+  public void endCommand(Command command, long index, long wallMillis) {
+    vms.endCommand(command);
     ofCommand.sort(ORDER);
     ofCommand.forEach(noted -> add(change(noted), index, wallMillis));
     reported.forEach(change -> add(change, index, wallMillis));
     forgetCommand();
+  }
+
+  /**
+   * Changes of VMs come last in their entry. That way, all others have the same positions as at a
+   * node whose older program does not report VMs, and a watcher can switch between the two.
+   */
+  public void endEntry(long index, long wallMillis) {
+    overflown |= vms.ofEntry().size() >= CHANGES_MAX;
+    vms.ofEntry().forEach(change -> add(change, index, wallMillis));
   }
 
   private void add(Change.Builder change, long index, long wallMillis) {
@@ -230,13 +243,19 @@ public final class ChangeCapture {
     return found;
   }
 
-  /** Call this after a rollback. */
-  public void forgetAssets() {
+  /** Call this at the start, after a rollback, and after raising the format level. */
+  public void reload(int formatLevel, long clockMillis) {
+    forgetAssets();
+    vms.reload(formatLevel, clockMillis);
+  }
+
+  private void forgetAssets() {
     assets.clear();
     cachedBytes = 0;
   }
 
-  public void beginEntry() {
+  public void beginEntry(long clockMillis) {
+    vms.beginEntry(clockMillis, CHANGES_MAX);
     forgetCommand();
     ofEntry.clear();
     overflown = false;

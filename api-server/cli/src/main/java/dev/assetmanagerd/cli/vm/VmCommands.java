@@ -42,6 +42,7 @@ import picocli.CommandLine.Parameters;
       VmCommands.UpdateCommand.class,
       VmCommands.ListCommand.class,
       VmCommands.GetCommand.class,
+      VmWatchCommand.class,
       VmDeleteCommand.class,
       VmCommands.UndeleteCommand.class,
       VmExportCommand.class,

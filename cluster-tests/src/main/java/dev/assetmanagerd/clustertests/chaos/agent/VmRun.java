@@ -12,6 +12,7 @@ import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.bench.SelfSignedTls;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
+import dev.assetmanagerd.clustertests.observe.VmObserver;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
@@ -58,6 +59,7 @@ public final class VmRun {
   private final FragileHost fragile;
   private final PauseCounts counts;
   private final Random random;
+  private final VmObserver watcher;
   private final BrokenPromises broken = new BrokenPromises();
 
   /** The callers take these in turns, so that a short run has them all. */
@@ -69,6 +71,7 @@ public final class VmRun {
   private VmRun(TestCluster nodes, ModelVm.Ground ground, FragileHost fragile, long seed) {
     this.fragile = fragile;
     this.nodes = nodes;
+    this.watcher = new VmObserver(nodes.nodes());
     this.ground = ground;
     this.counts = ground.counts();
     this.random = new Random(seed);
@@ -111,15 +114,18 @@ public final class VmRun {
               new ModelVm.Ground(hosts, nodes.jailerDirectory(), template, counts),
               fragile,
               seed);
+      all.register(run.watcher::close);
+      run.watcher.start();
       run.play(saves);
       return new AgentRuns.Result(
           run.broken.all(),
-          "%d saves%s%s%s"
+          "%d saves%s%s%s%n%s"
               .formatted(
                   counts.pauses(),
                   Need.POWER.missing().map(why -> ", no power cuts: " + why).orElse(""),
                   run.broken.isEmpty() ? "" : ", see " + directory,
-                  counts.table()));
+                  counts.table(),
+                  run.watcher.findings()));
     }
   }
 
@@ -144,6 +150,11 @@ public final class VmRun {
     for (VmHost host : allHosts()) {
       host.process().assertNoCrash();
     }
+    watcher.compare();
+    watcher
+        .stop()
+        .violations()
+        .forEach(what -> broken.note("a watcher knows the same VMs as ListVms", what));
     if (broken.isEmpty()) {
       broken.noteFailure(List.of("the end"), this::checkThatNothingIsLeft);
       counts
@@ -219,6 +230,7 @@ public final class VmRun {
     together(vms, CutOffVm::afterReturn);
     vms.forEach(vm -> counts.count(vm.fate));
     nodes.awaitReady();
+    watcher.compare(); // at the end of the run, all VMs are deleted
   }
 
   /** One agent dies within a prepare, and the other within a save or its upload. */
