@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.ImmutableMap;
 import dev.assetmanagerd.cli.asset.AgentCommands;
 import dev.assetmanagerd.cli.asset.AssetCommands;
@@ -130,7 +132,11 @@ public final class CliCommands {
                 .toList();
       }
       message += meant.isEmpty() ? "" : " (did you mean " + String.join(" or ", meant) + "?)";
-      message = UnknownCommand.misplacedOption(command, word).orElse(message);
+      if (command.getCommandSpec().qualifiedName().matches(".* vm (create|update)")) {
+        // Only the command that was typed has been loaded.
+        CommandLine prepare = new CommandLine(VmCommands.class).getSubcommands().get("prepare");
+        message = UnknownCommand.misplacedOption(word, requireNonNull(prepare)).orElse(message);
+      }
     }
     command
         .getErr()

@@ -59,24 +59,16 @@ public final class UnknownCommand {
   }
 
   /**
-   * Explains an unknown option that exactly one other command of the same group has. The option's
-   * value is left out, because it may be a guest's secret.
+   * Explains an option that belongs to another command. The option's value is left out, because it
+   * may be a guest's secret.
    */
-  public static Optional<String> misplacedOption(CommandLine command, String word) {
-    CommandLine group = command.getParent();
-    if (group == null || group.getParent() == null || !word.matches("(?s)-.+")) {
-      return Optional.empty();
-    }
-    String option = word.startsWith("--") ? word.split("=", 2)[0] : word.substring(0, 2);
-    List<CommandLine> others =
-        group.getSubcommands().values().stream()
-            .filter(other -> other.getCommandSpec().optionsMap().containsKey(option))
-            .toList();
-    return others.size() != 1 || others.contains(command)
-        ? Optional.empty()
-        : Optional.of(
-            "Unknown option: '%s' (it is an option of \"%s\")"
-                .formatted(option, others.get(0).getCommandSpec().qualifiedName()));
+  public static Optional<String> misplacedOption(String word, CommandLine other) {
+    String option = word.matches("(?s)-[^-].*") ? word.substring(0, 2) : word.split("=", 2)[0];
+    return other.getCommandSpec().optionsMap().containsKey(option)
+        ? Optional.of(
+            "Unknown option: '%s' (give it to \"assetmanagerd %s\" instead)"
+                .formatted(option, other.getCommandSpec().qualifiedName()))
+        : Optional.empty();
   }
 
   private static Optional<CommandLine> named(CommandLine group, String word) {
