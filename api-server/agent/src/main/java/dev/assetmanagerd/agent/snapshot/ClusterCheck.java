@@ -6,6 +6,7 @@ import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.pack.Encoding;
 import dev.assetmanagerd.agent.snapshot.upload.UploadAttempt;
 import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -41,7 +42,7 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
           check(entry, announced(entry, name -> Packs.maxBytes(dataBytes.getOrDefault(name, 0L)))),
           false);
     } catch (StatusRuntimeException e) {
-      if (!UploadAttempt.isPacked(entry)) {
+      if (!Encoding.isPacked(entry)) {
         throw e;
       }
       return new SavePipeline.Verdict(check(entry, announced(entry, name -> 0)), true);
@@ -61,7 +62,7 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
   private static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
     Variant.Builder variant = entry.getContent().getVariant().toBuilder();
     for (SetFile.Builder file : variant.getFilesBuilderList()) {
-      if (UploadAttempt.isPacked(entry) && file.getAssetId().isEmpty()) {
+      if (Encoding.isPacked(entry) && file.getAssetId().isEmpty()) {
         file.getPackBuilder()
             .setSparseDigest("0".repeat(64))
             .setSizeBytes(packBytes.applyAsLong(file.getName()));
@@ -94,7 +95,7 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
         if (UploadQueue.isRefusal(e)) {
           throw e;
         }
-        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && UploadAttempt.isPacked(entry)) {
+        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && Encoding.isPacked(entry)) {
           throw ApiErrors.failedPrecondition(
               "packed: the node runs an older program, which does not support packed"
                   + " snapshots; upgrade the cluster");

@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.snapshot.journal.NewEntries;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.Receipt;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.pack.UploadSpace;
 import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
 import dev.assetmanagerd.agent.snapshot.validate.Validation;
 import dev.assetmanagerd.agent.snapshot.validate.VmHistory;
@@ -88,7 +89,7 @@ final class SavePipeline {
     Verdict verdict;
     CapturedSave save;
     try (Capture capture =
-        new Capture(journal, directory, plan, files, admission.acceptsLayers())) {
+        new Capture(journal, directory, plan, files, new UploadSpace(journal, planned, files, admission.acceptsLayers()))) {
       verdict = admission.checkEstimate(planned, capture.linkParents());
       save = capture.copy();
     } catch (IOException | RuntimeException e) {

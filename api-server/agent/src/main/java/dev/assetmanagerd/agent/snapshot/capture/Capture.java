@@ -7,20 +7,18 @@ import dev.assetmanagerd.agent.snapshot.journal.JournalFiles;
 import dev.assetmanagerd.agent.snapshot.journal.ParentFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
-import dev.assetmanagerd.agent.snapshot.journal.PendingLayers;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.pack.Encoding;
+import dev.assetmanagerd.agent.snapshot.pack.UploadSpace;
 import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
 import dev.assetmanagerd.agent.snapshot.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.manifest.FileRole;
-import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.packing.Packs;
-import dev.assetmanagerd.packing.PageTable;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -66,8 +64,7 @@ public final class Capture implements AutoCloseable {
   private final VmFiles directory;
   private final SavePlan plan;
   private final PendingFiles files;
-  private final boolean packed;
-  private final boolean acceptsLayers;
+  private final UploadSpace space;
 
   // By the names in the save.
   private final Map<String, VmFile> sources = new LinkedHashMap<>();
@@ -78,13 +75,12 @@ public final class Capture implements AutoCloseable {
       VmFiles directory,
       SavePlan plan,
       PendingFiles files,
-      boolean acceptsLayers) {
+      UploadSpace space) {
     this.journal = journal;
     this.directory = directory;
     this.plan = plan;
     this.files = files;
-    this.packed = plan.request().packed();
-    this.acceptsLayers = acceptsLayers;
+    this.space = space;
   }
 
   /**
@@ -188,7 +184,8 @@ public final class Capture implements AutoCloseable {
           Optional.of(KnownSets.diff(base.rangesWith(source.data())).setExact(true).build()),
           dataBytes(name, source));
     }
-    Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
+    boolean packed = space.encoding(name) != Encoding.PLAIN;
+Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
     if (unshared.isPresent()) {
       return unshared.get();
     }
@@ -202,12 +199,6 @@ public final class Capture implements AutoCloseable {
     }
     files.trusted.add(files.path(name, Form.PLAIN));
     return new Copied(Optional.empty(), source.dataBytes());
-  }
-
-  private boolean isLayered(VmFile source) {
-    return acceptsLayers
-        && plan.request().isByOwner()
-        && PackSizes.deservesLayers(source.sizeBytes());
   }
 
   /** The parent's file, if this host has it and the size is still the same. */
@@ -327,56 +318,19 @@ public final class Capture implements AutoCloseable {
     }
   }
 
-  /**
-   * Without this reservation, pending saves could fill the disk so that none of them can be
-   * uploaded.
-   */
   private boolean tryReserve(String name, Copied copy) throws IOException {
-    if (packed) {
-      VmFile source = Objects.requireNonNull(sources.get(name));
-      return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytesToPack(name, copy)))
-          && (!isLayered(source)
-              || tryReserveTables(name, PageTable.maxBytes(source.sizeBytes(), copy.dataBytes())));
-    }
-    if (copy.diff().isEmpty()) {
-      return true;
-    }
-    grow(copy.dataBytes()); // the diff is merged with its base before the upload
-    return files.tryReserve(name, Form.RESERVE, copy.dataBytes());
-  }
-
-  /** The first layer on an image or an ordinary pack also needs a table for that parent. */
-  private boolean tryReserveTables(String name, long bytes) throws IOException {
-    boolean parentNeedsOne =
-        KnownSets.file(journal.current(plan.parent()), name)
-            .filter(
-                old ->
-                    !Manifests.isNew(old) && !journal.tables().cache().has(PageTables.nameOf(old)))
-            .isPresent();
-    String table = PendingLayers.tableOf(name);
-    return files.tryReserve(table, Form.PACKING, bytes)
-        && (!parentNeedsOne || files.tryReserve(table, Form.RESERVE, bytes));
-  }
-
-  private long bytesToPack(String name, Copied copy) throws IOException {
-    if (copy.diff().isEmpty()) {
-      long bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
+    boolean packed = space.encoding(name) != Encoding.PLAIN;
+    long bytes = copy.dataBytes();
+    if (!packed && copy.diff().isPresent()) {
+      grow(bytes); // the diff is merged with its base before the upload
+    } else if (packed && copy.diff().isEmpty()) {
+      bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
       // Counting the zeros of a reflink costs a read, so it is done only if space is short.
-      return Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()
-          ? Objects.requireNonNull(sources.get(name)).nonZeroBytes()
-          : bytes;
+      if (Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()) {
+        bytes = Objects.requireNonNull(sources.get(name)).nonZeroBytes();
+      }
     }
-    // PublishSnapshot cannot build on layers, so its pack stores their pages again.
-    if (!plan.request().isByOwner() && journal.mayHaveLayers(plan.parent(), name, acceptsLayers)) {
-      return copy.dataBytes();
-    }
-    // A pack has all changes since its base. If those exceed half of the file, it has no base.
-    List<Data> own = KnownSets.ranges(copy.diff().get());
-    return journal
-        .changesSinceBase(plan.parent(), name)
-        .map(earlier -> Diffs.bytes(Diffs.union(own, earlier)))
-        .filter(changed -> changed <= copy.dataBytes() / 2)
-        .orElse(copy.dataBytes());
+    return space.tryReserve(name, copy.diff().map(KnownSets::ranges), bytes);
   }
 
   /**

@@ -96,7 +96,7 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
    * The pages in which a file differs from the base of its next pack; empty if the cache cannot
    * tell.
    */
-  Optional<List<Data>> changesSinceBase(SetFile file) throws IOException {
+  public Optional<List<Data>> changesSinceBase(SetFile file) throws IOException {
     if (Manifests.isLayered(file)) {
       return cache.has(PageTables.nameOf(file)) ? Optional.of(List.of()) : Optional.empty();
     }
@@ -138,12 +138,12 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
   }
 
   /** Returns false if the cache had a damaged copy of a member, which it has now quarantined. */
-  boolean verify(Asset member) throws IOException {
+  public boolean verify(Asset member) throws IOException {
     return cache.verifyQuickly(new Sha256(member.getChecksum()));
   }
 
   /** Returns the raw bytes of a member that a pack builds on. */
-  LocalBlob holdBase(Asset member, long dataBytes) throws IOException {
+  public LocalBlob holdBase(Asset member, long dataBytes) throws IOException {
     if (!stored.files().needsNoFetch(member)) {
       try (CacheRoom room = cache.room()) {
         room.grow(Math.min(dataBytes, member.getSizeBytes()), ROOM_TIMEOUT);

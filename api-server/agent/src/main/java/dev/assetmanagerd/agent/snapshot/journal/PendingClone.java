@@ -17,9 +17,9 @@ import java.util.Optional;
  * Provides a large file of a pending save without reading or copying it, where the cache has
  * reflinks. Thread-safe.
  */
-record PendingClone(PendingFile file) {
+public record PendingClone(PendingFile file) {
   /** Returns a plain file that nobody may write to; empty if the file has to be read. */
-  Optional<Path> find() throws IOException {
+  public Optional<Path> find() throws IOException {
     PendingFiles files = file.files();
     if (!files.room.canClone()) {
       return Optional.empty();

@@ -54,7 +54,7 @@ public record PendingFile(
    * The changes since the parent, if they can be applied to it without reading it. Check {@link
    * #hasDiff} after using them.
    */
-  Optional<DiffCopy> exactDiff() {
+  public Optional<DiffCopy> exactDiff() {
     return isDiff() && entry.getDiffsOrThrow(name).getExact()
         ? Optional.of(diff()).filter(DiffCopy::hasWholePages)
         : Optional.empty();
@@ -108,7 +108,7 @@ public record PendingFile(
   }
 
   /** Reads all bytes of a file, and returns their CRC. */
-  interface Pass {
+  public interface Pass {
     int read(Layers bytes) throws IOException;
   }
 
@@ -117,7 +117,7 @@ public record PendingFile(
   }
 
   /** Repeats a pass over the forms of this file, until one has given it the accepted bytes. */
-  void read(Pass pass) throws IOException {
+  public void read(Pass pass) throws IOException {
     if (isInherited()) {
       try (LocalBlob plain = hold()) {
         var unused = pass.read(Layers.of(plain.path()));
@@ -273,7 +273,7 @@ public record PendingFile(
             == KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes();
   }
 
-  boolean hasDiff() throws IOException {
+  public boolean hasDiff() throws IOException {
     return files.isIntact(name, Form.DIFF)
         && (hasExpectedSize(path(Form.DIFF))
             || Files.size(path(Form.DIFF)) == Diffs.bytes(diff().ranges()));

@@ -100,7 +100,7 @@ public final class PendingFiles {
    * A name for one of several things that belong to a file. No file of a set has a slash in its
    * name.
    */
-  static String part(String name, Object which) {
+  public static String part(String name, Object which) {
     return name + "/" + which;
   }
 

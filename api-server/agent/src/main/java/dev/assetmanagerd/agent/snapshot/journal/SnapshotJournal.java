@@ -21,7 +21,6 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -134,7 +133,7 @@ public final class SnapshotJournal {
     return new PageTables(cache);
   }
 
-  DurableSets durableSets() {
+  public DurableSets durableSets() {
     return durableSets;
   }
 
@@ -228,7 +227,8 @@ public final class SnapshotJournal {
                     .flatMap(file -> durableSets.checksum(current(set), file)));
   }
 
-  private Optional<PendingFile> pendingFile(KnownSet set, String name) {
+  /** Empty unless the set is a pending save. */
+public Optional<PendingFile> pendingFile(KnownSet set, String name) {
     return find(set.getPublication())
         .filter(SnapshotJournal::isPending)
         .flatMap(entry -> files(entry).map(own -> new PendingFile(this, entry, own, name)));
@@ -252,28 +252,6 @@ public final class SnapshotJournal {
     } finally {
       file.files().release();
     }
-  }
-
-  /** Whether a set's file has layers, or is pending and may get or build on some. */
-  public boolean mayHaveLayers(KnownSet set, String name, boolean acceptsLayers) {
-    PendingFile file = pendingFile(set, name).orElse(null);
-    if (file == null) {
-      return KnownSets.file(current(set), name).filter(Manifests::isLayered).isPresent();
-    }
-    return (acceptsLayers && file.entry().hasSave())
-        || mayHaveLayers(file.entry().getParent(), name, acceptsLayers);
-  }
-
-  /** The pages in which a set's file differs from the base of its next pack, if that is known. */
-  public Optional<List<Data>> changesSinceBase(KnownSet set, String name) throws IOException {
-    PendingFile file = pendingFile(set, name).orElse(null);
-    if (file == null) {
-      Optional<SetFile> stored = KnownSets.file(current(set), name);
-      return stored.isEmpty() ? Optional.empty() : durableSets.changesSinceBase(stored.get());
-    }
-    return file.isDiff() || file.isInherited()
-        ? changesSinceBase(file.entry().getParent(), name)
-        : Optional.of(List.of());
   }
 
   /** Returns the plain bytes of a set's file, from wherever they are. */

@@ -8,8 +8,9 @@ import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
-import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.pack.Encoding;
+import dev.assetmanagerd.agent.snapshot.pack.PackFiles;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallHeaders;
@@ -85,7 +86,7 @@ final class SaveSender implements AutoCloseable {
             List.copyOf(sent.values()),
             new ByteCounts());
     Asset set =
-        UploadAttempt.isPacked(entry) && !sent.isEmpty() && cluster.bucket().isOffered()
+        Encoding.isPacked(entry) && !sent.isEmpty() && cluster.bucket().isOffered()
             ? preferringBucket(upload, List.copyOf(sent.keySet()))
             : throughNode(upload);
     sent.forEach((name, file) -> sparseDigests.put(name, upload.sparseDigest(file.path())));
@@ -103,7 +104,7 @@ final class SaveSender implements AutoCloseable {
     for (SetFile file : Iterables.filter(plan.getFilesList(), Manifests::isNew)) {
       String name = file.getName();
       if (file.hasPack()) {
-        PendingPack.names(file).forEach(piece -> sent.put(piece, pack(piece)));
+        PackFiles.names(file).forEach(piece -> sent.put(piece, pack(piece)));
       } else {
         sent.put(name, plain(name));
       }

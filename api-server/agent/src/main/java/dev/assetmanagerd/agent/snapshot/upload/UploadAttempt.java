@@ -8,9 +8,10 @@ import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
-import dev.assetmanagerd.agent.snapshot.journal.PendingLayers;
-import dev.assetmanagerd.agent.snapshot.journal.PendingPack;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.pack.Encoding;
+import dev.assetmanagerd.agent.snapshot.pack.PackFiles;
+import dev.assetmanagerd.agent.snapshot.pack.SavePacker;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.KnownAsset;
@@ -28,9 +29,7 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SnapshotRequests;
-import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
-import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
@@ -42,17 +41,15 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** One attempt to make a pending snapshot durable. For one thread. */
-public final class UploadAttempt {
+public final class UploadAttempt implements SavePacker.Target {
   private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
 
   private static final int IDS_PER_CALL = 100;
@@ -69,10 +66,10 @@ public final class UploadAttempt {
   /** The digest that the node verified for each uploaded file, by file name. */
   private final Map<String, String> sparseDigests = new HashMap<>();
 
-  /** The files whose copies this attempt has found intact. */
-  private final Set<String> checked = new HashSet<>();
+  /** Whether this attempt has packed the whole copies, which shows that they are intact. */
+private boolean hasReadCopies;
 
-  private String node;
+private String node;
 
   public UploadAttempt(
       ClusterAssets assets, SnapshotJournal journal, Publication entry, PendingFiles files) {
@@ -82,10 +79,6 @@ public final class UploadAttempt {
     this.files = files;
     this.parent = journal.current(entry.getParent());
     this.node = assets.cluster().nodes().home();
-  }
-
-  public static boolean isPacked(PublicationOrBuilder entry) {
-    return entry.getRequest().getPacked() || entry.getRequest().hasVm();
   }
 
   public static CreateSetRequest request(
@@ -168,7 +161,7 @@ public final class UploadAttempt {
     for (SetFile file : entry.getPlan().getFilesList()) {
       if (Manifests.isNew(file)
           && file.hasPack()
-          && !new PendingPack(file(file.getName())).isIntact(file)) {
+          && !new PackFiles(file(file.getName())).isIntact(file)) {
         return Optional.empty();
       }
     }
@@ -176,11 +169,11 @@ public final class UploadAttempt {
         .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
   }
 
-  private boolean acceptsLayers() {
+  @Override public boolean acceptsLayers() {
     return assets.cluster().nodes().acceptsLayers();
   }
 
-  private boolean hasMembers(SetFile file) {
+  @Override public boolean hasMembers(SetFile file) {
     return (acceptsLayers() || !Manifests.isLayered(file))
         && Manifests.hasMembers(
             file,
@@ -189,48 +182,11 @@ public final class UploadAttempt {
                     .filter(any -> !entry.getLostIdsList().contains(id)));
   }
 
-  /** Writes the packs. Inherited files that the cluster has lost become new ones. */
+  /** Writes the packs. */
   public Variant newPlan() throws IOException {
-    Variant.Builder plan = entry.getContent().getVariant().toBuilder().clearFiles();
-    for (SetFile file : entry.getContent().getVariant().getFilesList()) {
-      if (!Manifests.isNew(file) && hasMembers(file)) {
-        plan.addFiles(file);
-      } else {
-        SetFile.Builder own =
-            file.toBuilder()
-                .clearAssetId()
-                .clearChecksum()
-                .clearPack()
-                .setSecret(true)
-                .setInherited(Manifests.isInherited(file));
-        plan.addFiles(
-            isPacked(entry) ? own.setPack(pack(file.getName(), file.getSizeBytes())) : own);
-      }
-    }
-
-    files.recount();
-    return plan.build();
-  }
-
-  private Pack pack(String name, long sizeBytes) throws IOException {
-    // Callers of PublishSnapshot may read the members themselves, and expect one pack on one base.
-    boolean layered = entry.hasSave() && acceptsLayers() && PackSizes.deservesLayers(sizeBytes);
-    if (!file(name).isDiff() && !file(name).isInherited()) {
-      checked.add(name);
-    }
-    if (layered) {
-      return new PendingLayers(file(name))
-          .write(
-              KnownSets.file(parent, name).filter(old -> !Manifests.isNew(old) && hasMembers(old)));
-    }
-    return new PendingPack(file(name))
-        .write(
-            KnownSets.file(parent, name)
-                .map(Manifests::nextBase)
-                .filter(
-                    base ->
-                        !base.getBaseId().isEmpty()
-                            && hasMembers(SetFile.newBuilder().setPack(base).build())));
+    Variant plan = new SavePacker(journal, entry, files, this).pack();
+    hasReadCopies = Encoding.isPacked(entry);
+    return plan;
   }
 
   /** Blocks until the set is durable. */
@@ -346,7 +302,7 @@ public final class UploadAttempt {
     }
     Sha256 member = new Sha256(file.getChecksum());
     if (file.hasPack()) {
-      List<String> pieces = Lists.reverse(PendingPack.names(planned(name)));
+      List<String> pieces = Lists.reverse(PackFiles.names(planned(name)));
       List<String> checksums = Manifests.checksums(file);
       for (int i = 0; i < pieces.size(); i++) {
         adopt(
@@ -355,10 +311,10 @@ public final class UploadAttempt {
             new Sha256(checksums.get(i)),
             sparseDigests.getOrDefault(pieces.get(i), ""));
       }
-      new PendingPack(file(name)).keepShortcuts(file);
+      new PackFiles(file(name)).keepShortcuts(file);
     }
     // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
-    if ((checked.contains(name) && files.trusted.contains(files.path(name, Form.PLAIN)))
+    if ((hasReadCopies && !file(name).isDiff() && files.trusted.contains(files.path(name, Form.PLAIN)))
         || file(name).hasPlain()) {
       adopt(
           name,

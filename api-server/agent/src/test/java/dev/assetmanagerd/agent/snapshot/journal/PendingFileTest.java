@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.snapshot.pack.BasePacker;
+import dev.assetmanagerd.agent.snapshot.pack.PackFiles;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
@@ -36,14 +38,14 @@ class PendingFileTest extends JournalFixture {
   private void assertLost(int moment) {
     String message = "DATA_LOSS: file \"memory\" of snapshot \"s" + moment + "\"";
     assertThatThrownBy(() -> file(moment).hold()).hasMessageStartingWith(message);
-    assertThatThrownBy(() -> new PendingPack(file(moment)).write(Optional.empty()))
+    assertThatThrownBy(() -> new BasePacker(file(moment)).write(Optional.empty()))
         .hasMessageStartingWith(message);
   }
 
   /** Packs on the durable set, and expands with the store's copy of the base. */
   private void assertPacks(int moment) throws IOException {
     Pack pack =
-        new PendingPack(file(moment))
+        new BasePacker(file(moment))
             .write(Optional.of(Manifests.nextBase(durable().getVariant().getFiles(0))));
     assertThat(pack.getBaseId()).isEqualTo("base");
     Path expanded = Files.createTempFile(temp, "expanded", "");
@@ -113,10 +115,10 @@ class PendingFileTest extends JournalFixture {
     assertPacks(1);
     assertResumes(1);
     restart();
-    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isTrue();
+    assertThat(new PackFiles(file(1)).isIntact(PLANNED)).isTrue();
     harm.to(file(1).path(Form.PLAIN));
     harm.to(file(1).path(Form.PACK));
-    assertThat(new PendingPack(file(1)).isIntact(PLANNED)).isFalse();
+    assertThat(new PackFiles(file(1)).isIntact(PLANNED)).isFalse();
     assertPacks(1);
     assertResumes(1);
   }

@@ -1,5 +1,6 @@
-package dev.assetmanagerd.agent.snapshot.journal;
+package dev.assetmanagerd.agent.snapshot.pack;
 
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.packing.WrittenFile;
@@ -18,7 +19,7 @@ import java.util.Optional;
 record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> table) {
   /** Makes them the file's own, and frees the space that was reserved for them. */
   Pack install(PendingFiles files, String name) throws IOException {
-    List<String> names = PendingPack.names(name, pieces.size());
+    List<String> names = PackFiles.names(name, pieces.size());
     for (int i = 0; i < pieces.size(); i++) {
       DurableFiles.syncFile(pieces.get(i).path());
       move(pieces.get(i), files, names.get(i), Form.PACK);
@@ -27,7 +28,7 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
       move(table.get(), files, name, Form.TABLE);
     }
     DurableFiles.discard(files.path(name, Form.PACKING));
-    DurableFiles.discard(files.path(PendingLayers.tableOf(name), Form.PACKING));
+    DurableFiles.discard(files.path(PackFiles.tableOf(name), Form.PACKING));
     DurableFiles.syncDirectory(files.directory());
     return pack;
   }

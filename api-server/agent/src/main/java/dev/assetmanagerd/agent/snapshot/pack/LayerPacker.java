@@ -1,7 +1,9 @@
-package dev.assetmanagerd.agent.snapshot.journal;
+package dev.assetmanagerd.agent.snapshot.pack;
 
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.base.DurableFiles;
@@ -46,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * Packs one file of a pending save as a layer on its parent, and keeps the stack of layers short.
  * If anything about the parent is in doubt, it stores the whole file. Each object writes once.
  */
-public final class PendingLayers {
-  private static final Logger log = LoggerFactory.getLogger(PendingLayers.class);
+final class LayerPacker {
+  private static final Logger log = LoggerFactory.getLogger(LayerPacker.class);
 
   /** A resume downloads at most this multiple of the file's data. */
   private static final double MAX_STORED = 1.67;
@@ -70,7 +72,7 @@ public final class PendingLayers {
   private final Set<Path> drafts = ConcurrentHashMap.newKeySet();
   private long claimedBytes;
 
-  public PendingLayers(PendingFile file) {
+  LayerPacker(PendingFile file) {
     this.file = file;
     this.files = file.files();
     this.tables = file.journal().tables();
@@ -80,17 +82,12 @@ public final class PendingLayers {
         KnownSets.file(file.entry().getContent(), file.name()).orElseThrow().getSizeBytes();
   }
 
-  /** The name under which the space for a file's table is reserved. */
-  public static String tableOf(String name) {
-    return PendingFiles.part(name, "table");
-  }
-
   /**
    * Writes the packs, in place of earlier ones.
    *
    * @param parent the parent's file, if the cluster has all its members
    */
-  public Pack write(Optional<SetFile> parent) throws IOException {
+  Pack write(Optional<SetFile> parent) throws IOException {
     try {
       // A file that has shrunk starts anew, or its old pages would come back when it grows.
       Optional<PackDraft> layer =
@@ -106,7 +103,7 @@ public final class PendingLayers {
       return draft.install(files, file.name());
     } finally {
       drafts.remove(file.path(Form.PACKING)); // the next attempt needs the reserved space
-      drafts.remove(files.path(tableOf(file.name()), Form.PACKING));
+      drafts.remove(files.path(PackFiles.tableOf(file.name()), Form.PACKING));
       drafts.forEach(DurableFiles::discard);
     }
   }
@@ -162,7 +159,7 @@ public final class PendingLayers {
   }
 
   private Optional<PageTables.Held> parentTable(SetFile parent) throws IOException {
-    Files.deleteIfExists(files.path(tableOf(file.name()), Form.RESERVE));
+    Files.deleteIfExists(files.path(PackFiles.tableOf(file.name()), Form.RESERVE));
     Optional<PageTables.Held> cached = tables.find(parent);
     return cached.isPresent()
         ? cached
@@ -343,7 +340,7 @@ public final class PendingLayers {
   }
 
   private PageScan scan(Layers source, Optional<PageTable> known, String draft) {
-    return new PageScan(source, known, Optional.of(path(tableOf(draft))));
+    return new PageScan(source, known, Optional.of(path(PackFiles.tableOf(draft))));
   }
 
   private Path path(String draft) {

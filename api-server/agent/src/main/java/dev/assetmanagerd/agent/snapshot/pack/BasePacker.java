@@ -1,17 +1,16 @@
-package dev.assetmanagerd.agent.snapshot.journal;
+package dev.assetmanagerd.agent.snapshot.pack;
 
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.DurableSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.host.files.SetFiles;
-import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
-import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
@@ -19,74 +18,18 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The pack of one file of a pending snapshot. All that goes into it is checked after it was read,
+ * Packs one file of a pending save on at most one base. All that goes into it is checked after it was read,
  * so that damage between the check and the use cannot go unnoticed. For one thread.
  */
-public record PendingPack(PendingFile file) {
-  private static final Logger log = LoggerFactory.getLogger(PendingPack.class);
-
-  /**
-   * The names under which {@link PendingFiles} has the packs of a planned file: its new layers,
-   * lowest first, and then its own.
-   */
-  public static List<String> names(SetFile planned) {
-    return names(planned.getName(), Manifests.newSizes(planned).size());
-  }
-
-  static List<String> names(String file, int pieces) {
-    return IntStream.range(0, pieces)
-        .mapToObj(i -> i == pieces - 1 ? file : PendingFiles.part(file, i))
-        .toList();
-  }
-
-  /** Whether the packs of a planned file are still as they were written. */
-  public boolean isIntact(SetFile planned) throws IOException {
-    for (String name : names(planned)) {
-      if (file.files().checksum(name, Form.PACK).isEmpty()
-          || !file.files().isIntact(name, Form.PACK)) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  /**
-   * Leaves in the cache what spares the next save and the next resume of a durable file a full
-   * read.
-   */
-  public void keepShortcuts(SetFile stored) throws IOException {
-    PendingFiles files = file.files();
-    Optional<Checksum> table = files.checksum(file.name(), Form.TABLE);
-    if (Manifests.isLayered(stored) && table.isPresent() && Files.exists(file.path(Form.TABLE))) {
-      file.journal().tables().add(stored, file.path(Form.TABLE), table.get().getSparseCrc());
-    }
-    Optional<Path> clone = file.isDiff() ? new PendingClone(file).find() : Optional.empty();
-    if (clone.isPresent()) {
-      OptionalInt crc =
-          files.checksum(file.name(), Form.PLAIN).stream()
-              .mapToInt(Checksum::getSparseCrc)
-              .findAny();
-      files
-          .room
-          .adopt(
-              clone.get(),
-              SetFiles.nameOf(stored),
-              SetFiles.digestOf(stored),
-              crc,
-              /* secret= */ true)
-          .close();
-    }
-  }
+public record BasePacker(PendingFile file) {
+  private static final Logger log = LoggerFactory.getLogger(BasePacker.class);
 
   /**
    * Writes the pack, in place of an earlier one.
