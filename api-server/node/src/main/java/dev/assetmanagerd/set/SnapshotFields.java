@@ -1,5 +1,7 @@
 package dev.assetmanagerd.set;
 
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -17,13 +19,18 @@ import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
 import io.grpc.StatusRuntimeException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** The parts of a set's registration that only a snapshot has. */
 final class SnapshotFields {
+
+  /** Bounds the work for a member that very many saves have. */
+  private static final int MAX_HOLDERS = 32;
 
   private SnapshotFields() {}
 
@@ -135,6 +142,29 @@ final class SnapshotFields {
     return CheckSnapshotResponse.newBuilder()
         .setConflict(conflict.orElse(""))
         .setRevision(view.has(Feature.VMS) ? vms.revision(name) : 0)
+        .addAllPinnedIds(pinned(view, command))
         .build();
+  }
+
+  private static List<String> pinned(RegistryView view, RegisterSetOrBuilder command) {
+    Map<String, Boolean> expiring = new HashMap<>();
+    Function<String, Boolean> expires =
+        set ->
+            view.snapshots()
+                .find(set)
+                .filter(
+                    save ->
+                        save.getVm().equals(command.getSnapshot().getVm())
+                            && save.getNote().getCheckpoint().isEmpty())
+                .isPresent();
+    return command.getMembersList().stream()
+        .flatMap(member -> view.asset(member.getAssetId()).stream())
+        .filter(
+            member ->
+                member.getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE
+                    || !view.sets().holders(member.getId(), MAX_HOLDERS).stream()
+                        .allMatch(set -> expiring.computeIfAbsent(set, expires)))
+        .map(Asset::getId)
+        .toList();
   }
 }

@@ -3,7 +3,6 @@ package dev.assetmanagerd.agent.snapshot;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.pack.Encoding;
@@ -18,13 +17,11 @@ import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.Map;
-import java.util.UUID;
 import java.util.function.ToLongFunction;
 
 /** Asks the cluster whether it would accept a save, while the caller can still be told. */
@@ -79,13 +76,7 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
     CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
     Manifests.check(request.getManifest());
     if (assets.cluster().nodes().outage().isEmpty()) {
-      var call =
-          assets
-              .cluster()
-              .call(
-                  SetServiceGrpc.getCheckSnapshotMethod(),
-                  request,
-                  LeaseQueue.headers(entry.getHeadersMap(), UUID.randomUUID().toString()));
+      var call = UploadAttempt.check(assets.cluster(), entry, request);
       var unused = Await.failure(call, OfflineAnswers.WAIT);
       try {
         if (!call.cancel(false)) {

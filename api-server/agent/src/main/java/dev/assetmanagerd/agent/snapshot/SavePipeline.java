@@ -89,7 +89,12 @@ final class SavePipeline {
     Verdict verdict;
     CapturedSave save;
     try (Capture capture =
-        new Capture(journal, directory, plan, files, new UploadSpace(journal, planned, files, admission.acceptsLayers()))) {
+        new Capture(
+            journal,
+            directory,
+            plan,
+            files,
+            new UploadSpace(journal, planned, files, admission.acceptsLayers()))) {
       verdict = admission.checkEstimate(planned, capture.linkParents());
       save = capture.copy();
     } catch (IOException | RuntimeException e) {

@@ -185,7 +185,7 @@ public final class Capture implements AutoCloseable {
           dataBytes(name, source));
     }
     boolean packed = space.encoding(name) != Encoding.PLAIN;
-Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
+    Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
     if (unshared.isPresent()) {
       return unshared.get();
     }

@@ -228,7 +228,7 @@ public final class SnapshotJournal {
   }
 
   /** Empty unless the set is a pending save. */
-public Optional<PendingFile> pendingFile(KnownSet set, String name) {
+  public Optional<PendingFile> pendingFile(KnownSet set, String name) {
     return find(set.getPublication())
         .filter(SnapshotJournal::isPending)
         .flatMap(entry -> files(entry).map(own -> new PendingFile(this, entry, own, name)));

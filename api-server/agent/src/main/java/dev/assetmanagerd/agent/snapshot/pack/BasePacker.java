@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Packs one file of a pending save on at most one base. All that goes into it is checked after it was read,
- * so that damage between the check and the use cannot go unnoticed. For one thread.
+ * Packs one file of a pending save on at most one base. All that goes into it is checked after it
+ * was read, so that damage between the check and the use cannot go unnoticed. For one thread.
  */
 public record BasePacker(PendingFile file) {
   private static final Logger log = LoggerFactory.getLogger(BasePacker.class);

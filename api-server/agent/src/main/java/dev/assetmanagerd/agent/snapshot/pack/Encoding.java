@@ -17,7 +17,8 @@ public enum Encoding {
   }
 
   /**
-   * The entry does not store the choice, because the cluster may be upgraded or restored while the save is pending.
+   * The entry does not store the choice, because the cluster may be upgraded or restored while the
+   * save is pending.
    *
    * @param acceptsLayers whether the cluster's format level allows layers
    */
@@ -26,8 +27,12 @@ public enum Encoding {
       return PLAIN;
     }
     // Callers of PublishSnapshot may read the members themselves, and expect one pack on one base.
-    return entry.hasSave() && acceptsLayers
-            && KnownSets.file(entry.getContent(), name).filter(file -> PackSizes.deservesLayers(file.getSizeBytes())).isPresent()
-        ? LAYERS : PACK;
+    return entry.hasSave()
+            && acceptsLayers
+            && KnownSets.file(entry.getContent(), name)
+                .filter(file -> PackSizes.deservesLayers(file.getSizeBytes()))
+                .isPresent()
+        ? LAYERS
+        : PACK;
   }
 }

@@ -3,8 +3,10 @@ package dev.assetmanagerd.agent.snapshot.pack;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.packing.LayerWriter;
 import dev.assetmanagerd.packing.WrittenFile;
 import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.set.v1.SetFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.StandardCopyOption;
@@ -17,6 +19,14 @@ import java.util.Optional;
  * @param pieces the lowest first
  */
 record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> table) {
+  static PackDraft of(LayerWriter.Written written, SetFile parent) {
+    return new PackDraft(written.describe(parent), written.pieces(), written.file().table());
+  }
+
+  long bytes() {
+    return pieces.stream().mapToLong(WrittenFile::sizeBytes).sum();
+  }
+
   /** Makes them the file's own, and frees the space that was reserved for them. */
   Pack install(PendingFiles files, String name) throws IOException {
     List<String> names = PackFiles.names(name, pieces.size());

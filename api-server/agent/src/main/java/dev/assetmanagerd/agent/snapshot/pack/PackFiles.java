@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 
 /** The finished packs and the page table of one file of a pending save. */
 public record PackFiles(PendingFile file) {
-/** The name under which the space for a file's table is reserved. */
+  /** The name under which the space for a file's table is reserved. */
   static String tableOf(String name) {
     return PendingFiles.part(name, "table");
   }
@@ -75,5 +75,4 @@ public record PackFiles(PendingFile file) {
           .close();
     }
   }
-
-  }
+}

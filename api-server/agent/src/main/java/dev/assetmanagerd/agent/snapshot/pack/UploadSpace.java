@@ -19,9 +19,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reserves the disk space that the upload of a new save needs. Otherwise pending saves could fill the disk so that none of them can be uploaded.
+ * Reserves the disk space that the upload of a new save needs. Otherwise pending saves could fill
+ * the disk so that none of them can be uploaded.
  */
-public record UploadSpace(SnapshotJournal journal, Publication planned, PendingFiles files, boolean acceptsLayers) {
+public record UploadSpace(
+    SnapshotJournal journal, Publication planned, PendingFiles files, boolean acceptsLayers) {
   public Encoding encoding(String name) {
     return Encoding.of(planned, name, acceptsLayers);
   }
@@ -32,7 +34,8 @@ public record UploadSpace(SnapshotJournal journal, Publication planned, PendingF
    * @param changes the ranges that were copied; empty if the whole file was
    * @param dataBytes an upper limit for the whole file
    */
-  public boolean tryReserve(String name, Optional<List<Data>> changes, long dataBytes) throws IOException {
+  public boolean tryReserve(String name, Optional<List<Data>> changes, long dataBytes)
+      throws IOException {
     Encoding encoding = encoding(name);
     if (encoding == Encoding.PLAIN) {
       return changes.isEmpty() || files.tryReserve(name, Form.RESERVE, dataBytes);
@@ -44,9 +47,14 @@ public record UploadSpace(SnapshotJournal journal, Publication planned, PendingF
 
   /** The first layer on an image or an ordinary pack also needs a table for that parent. */
   private boolean tryReserveTables(String name, long dataBytes) throws IOException {
-    long bytes = PageTable.maxBytes(KnownSets.file(planned.getContent(), name).orElseThrow().getSizeBytes(), dataBytes);
-    boolean parentNeedsOne = KnownSets.file(journal.current(planned.getParent()), name)
-            .filter(old -> !Manifests.isNew(old) && !journal.tables().cache().has(PageTables.nameOf(old)))
+    long bytes =
+        PageTable.maxBytes(
+            KnownSets.file(planned.getContent(), name).orElseThrow().getSizeBytes(), dataBytes);
+    boolean parentNeedsOne =
+        KnownSets.file(journal.current(planned.getParent()), name)
+            .filter(
+                old ->
+                    !Manifests.isNew(old) && !journal.tables().cache().has(PageTables.nameOf(old)))
             .isPresent();
     String table = PackFiles.tableOf(name);
     return files.tryReserve(table, Form.PACKING, bytes)
@@ -70,7 +78,8 @@ public record UploadSpace(SnapshotJournal journal, Publication planned, PendingF
     PendingFile file = journal.pendingFile(set, name).orElse(null);
     return file == null
         ? KnownSets.file(journal.current(set), name).filter(Manifests::isLayered).isPresent()
-        : Encoding.of(file.entry(), name, acceptsLayers) == Encoding.LAYERS || mayHaveLayers(file.entry().getParent(), name);
+        : Encoding.of(file.entry(), name, acceptsLayers) == Encoding.LAYERS
+            || mayHaveLayers(file.entry().getParent(), name);
   }
 
   /** The pages in which a set's file differs from the base of its next pack, if that is known. */
@@ -78,8 +87,12 @@ public record UploadSpace(SnapshotJournal journal, Publication planned, PendingF
     PendingFile file = journal.pendingFile(set, name).orElse(null);
     if (file == null) {
       Optional<SetFile> stored = KnownSets.file(journal.current(set), name);
-      return stored.isEmpty() ? Optional.empty() : journal.durableSets().changesSinceBase(stored.get());
+      return stored.isEmpty()
+          ? Optional.empty()
+          : journal.durableSets().changesSinceBase(stored.get());
     }
-    return file.isDiff() || file.isInherited() ? changesSinceBase(file.entry().getParent(), name) : Optional.of(List.of());
+    return file.isDiff() || file.isInherited()
+        ? changesSinceBase(file.entry().getParent(), name)
+        : Optional.of(List.of());
   }
 }

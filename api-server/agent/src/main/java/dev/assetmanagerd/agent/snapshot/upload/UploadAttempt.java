@@ -3,6 +3,8 @@ package dev.assetmanagerd.agent.snapshot.upload;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.lease.LeaseQueue;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
@@ -29,8 +31,10 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -44,6 +48,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,9 +73,9 @@ public final class UploadAttempt implements SavePacker.Target {
   private final Map<String, String> sparseDigests = new HashMap<>();
 
   /** Whether this attempt has packed the whole copies, which shows that they are intact. */
-private boolean hasReadCopies;
+  private boolean hasReadCopies;
 
-private String node;
+  private String node;
 
   public UploadAttempt(
       ClusterAssets assets, SnapshotJournal journal, Publication entry, PendingFiles files) {
@@ -169,17 +175,51 @@ private String node;
         .filter(plan -> entry.hasPlan() && plan.getFilesList().stream().allMatch(this::hasMembers));
   }
 
-  @Override public boolean acceptsLayers() {
+  @Override
+  public boolean acceptsLayers() {
     return assets.cluster().nodes().acceptsLayers();
   }
 
-  @Override public boolean hasMembers(SetFile file) {
+  @Override
+  public boolean hasMembers(SetFile file) {
     return (acceptsLayers() || !Manifests.isLayered(file))
         && Manifests.hasMembers(
             file,
             id ->
                 Optional.ofNullable(existing.get(id))
                     .filter(any -> !entry.getLostIdsList().contains(id)));
+  }
+
+  @Override
+  public Optional<CheckSnapshotResponse> checkQuotas(Variant plan) {
+    try {
+      return Optional.of(
+          Cluster.await(check(assets.cluster(), entry, request(journal, entry, plan))).message());
+    } catch (StatusRuntimeException e) {
+      // The upload itself reports any other obstacle.
+      return Optional.of(CheckSnapshotResponse.getDefaultInstance())
+          .filter(any -> ErrorReason.of(e) != ErrorReason.QUOTA_EXCEEDED);
+    }
+  }
+
+  /** Asks, in the name of its caller, whether the cluster would accept a save. */
+  public static CompletableFuture<Nodes.Reply<CheckSnapshotResponse>> check(
+      Cluster cluster, PublicationOrBuilder entry, CreateSetRequest request) {
+    return cluster.call(
+        SetServiceGrpc.getCheckSnapshotMethod(),
+        request,
+        LeaseQueue.headers(entry.getHeadersMap(), UUID.randomUUID().toString()));
+  }
+
+  /** Whether a plan replaces layers of the parent, so that another plan may be smaller. */
+  boolean merges(Variant plan) {
+    return plan.getFilesList().stream()
+        .filter(file -> Manifests.isNew(file) && Manifests.isLayered(file))
+        .anyMatch(
+            file ->
+                KnownSets.file(parent, file.getName())
+                    .filter(old -> !Manifests.ids(file).contains(old.getAssetId()))
+                    .isPresent());
   }
 
   /** Writes the packs. */
@@ -314,7 +354,9 @@ private String node;
       new PackFiles(file(name)).keepShortcuts(file);
     }
     // An inherited file has no plain copy here. VMs have links to it, so its mode must stay.
-    if ((hasReadCopies && !file(name).isDiff() && files.trusted.contains(files.path(name, Form.PLAIN)))
+    if ((hasReadCopies
+            && !file(name).isDiff()
+            && files.trusted.contains(files.path(name, Form.PLAIN)))
         || file(name).hasPlain()) {
       adopt(
           name,

@@ -167,17 +167,7 @@ public final class UploadQueue implements AutoCloseable {
         throw ApiErrors.unavailable(outage.get());
       }
       upload.askCluster(claims);
-      Variant plan = upload.validPlan().orElse(null);
-      if (plan == null) {
-        if (entry.hasPlan()) {
-          journal.update(entry, Publication.Builder::clearPlan); // its packs are replaced now
-        }
-        Variant made = upload.newPlan();
-        journal.update(entry, planned -> planned.setPlan(made));
-        plan = made;
-      }
-      failPoints.hit(FailPoint.PUBLISH_AFTER_PLAN);
-      Asset set = upload.send(plan, claims);
+      Asset set = send(upload, entry, claims);
       failPoints.hit(FailPoint.PUBLISH_AFTER_UPLOAD);
       KnownSet stored = upload.keep(set, claims);
       journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
@@ -188,6 +178,31 @@ public final class UploadQueue implements AutoCloseable {
       }
       throw e;
     }
+  }
+
+  private Asset send(UploadAttempt upload, Publication entry, ClaimCheck claims)
+      throws IOException {
+    Optional<Variant> earlier = upload.validPlan();
+    Variant plan = earlier.isPresent() ? earlier.get() : pack(upload, entry);
+    failPoints.hit(FailPoint.PUBLISH_AFTER_PLAN);
+    try {
+      return upload.send(plan, claims);
+    } catch (StatusRuntimeException e) {
+      if (ErrorReason.of(e) != ErrorReason.QUOTA_EXCEEDED || !upload.merges(plan)) {
+        throw e;
+      }
+      return upload.send(
+          pack(upload, entry), claims); // the quota has filled since the merge was chosen
+    }
+  }
+
+  private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
+    if (journal.find(entry.getToken()).orElseThrow().hasPlan()) {
+      journal.update(entry, Publication.Builder::clearPlan); // its packs are replaced now
+    }
+    Variant plan = upload.newPlan();
+    journal.update(entry, planned -> planned.setPlan(plan));
+    return plan;
   }
 
   /** An attempt that began before the release may have taken the lease. */

@@ -1,0 +1,112 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.process.FailPoint;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A VM that changes a twentieth of its memory between saves, and each time another part. */
+@Tag("slow")
+class RepeatedSavesTest extends VmFixture {
+  private static final int PARTS = 20;
+  private static final int CHANGE = 16 * PAGE;
+  private static final int BYTES = PARTS * CHANGE;
+  private static final String CHANGES =
+      ", 'files': [{'name': 'memory', 'source': 'saved', 'diff': true}, {'name': 'state'}]";
+
+  private String name;
+  private TestAgent host;
+  private byte[] memory;
+  private int moment;
+
+  private void boot(String vm, int keep, String firstSave) throws Exception {
+    name = vm;
+    host = agent(name, ROOMY);
+    createVm(host, name, ", 'keep': " + keep + ", 'labels': {'team': '" + name + "'}");
+    begin(host, name, "vm");
+    memory = bytes(name.hashCode(), BYTES);
+    pause(host, "vm", name);
+    Files.write(vm(host, "vm/saved"), memory);
+    save(host, name, PAUSED + firstSave);
+  }
+
+  private void limitTo(double timesTheMemory) throws Exception {
+    node.run(
+        "quota", "set", "--label=team=" + name, "--max-bytes=" + (long) (timesTheMemory * BYTES));
+  }
+
+  /** Writes a diff, and returns the fields of its save. */
+  private String change(int parts) throws Exception {
+    Path diff = vm(host, "vm/saved");
+    Files.deleteIfExists(diff);
+    resize(diff, BYTES);
+    for (int i = 0; i < parts; i++) {
+      byte[] part = bytes(++moment, CHANGE);
+      int at = moment % PARTS * CHANGE;
+      System.arraycopy(part, 0, memory, at, CHANGE);
+      write(diff, at, part);
+    }
+    Files.writeString(vm(host, "vm/state"), "state " + moment);
+    return CHANGES;
+  }
+
+  @CanIgnoreReturnValue
+  private TestAgent assertResumesElsewhere() throws Exception {
+    ok(call(host, "Release", name, ""));
+    soon(() -> ok(call(host, "Await", name, "")));
+    TestAgent other = agent(name + "-other", ROOMY, "CACHE_PEERS=false");
+    ok(prepareVm(other, name, "vm", ""));
+    assertThat(vm(other, "vm/memory")).hasBinaryContent(memory);
+    return other;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 1.2, 8", "2, 2.5, 32", "4, 2.5, 20"})
+  void quotaNeverFillsWithSupersededPages(int keep, double quota, int saves) throws Exception {
+    boot("keep" + keep, keep, "");
+    limitTo(quota);
+    for (int i = 0; i < saves; i++) {
+      save(host, name, change(1));
+    }
+    assertThat(get(host, name).get("storedBytes").getAsLong()).isLessThan((long) (quota * BYTES));
+    assertResumesElsewhere();
+  }
+
+  @Test
+  void fileIsNotRewrittenEarlyIfACheckpointKeepsItsOldPages() throws Exception {
+    boot("pinned", 2, ", 'checkpoint': 'first'");
+    limitTo(2.5);
+    save(host, name, change(6));
+    assertThat(get(host, name).get("storedBytes").getAsLong()).isLessThan(BYTES + 7L * CHANGE);
+  }
+
+  @Test
+  void mergeThatNoLongerFitsGivesWayToTheLayer() throws Exception {
+    boot("shrunk", 2, "");
+    CompletableFuture<Boolean> packed = new CompletableFuture<>();
+    CompletableFuture<Boolean> limited = new CompletableFuture<>();
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+            packed.complete(true);
+            limited.join();
+          }
+        };
+    try {
+      ok(call(host.start(), "Save", name, change(15)));
+      soon(() -> assertThat(packed).isDone());
+      limitTo(1.9);
+    } finally {
+      limited.complete(true);
+    }
+    ok(call(host, "Await", name, ""));
+    assertResumesElsewhere();
+  }
+}
