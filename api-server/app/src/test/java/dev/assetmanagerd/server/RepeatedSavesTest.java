@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.process.FailPoint;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -107,6 +108,26 @@ class RepeatedSavesTest extends VmFixture {
       limited.complete(true);
     }
     ok(call(host, "Await", name, ""));
+    assertResumesElsewhere();
+  }
+
+  @Test
+  void savesOfAnOutageAreUploadedWithinTheQuota() throws Exception {
+    boot("outage", 2, "");
+    limitTo(2.5);
+    cutOff(host);
+    for (int i = 0; i < 16; i++) {
+      ok(call(i == 4 ? host.start() : host, "Save", name, change(1)));
+    }
+    long heldBytes = 0;
+    for (Path save : DurableFiles.list(host.directory.resolve("cache/pending"), "*")) {
+      for (Path file : DurableFiles.list(save, "*.{plain,diff,packing}")) {
+        heldBytes += Files.size(file);
+      }
+    }
+    assertThat(heldBytes).isLessThan(3L * 16 * CHANGE);
+    network.heal();
+    soon(() -> ok(call(host, "Await", name, "")));
     assertResumesElsewhere();
   }
 }

@@ -72,6 +72,12 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return parts(ranges, index -> ranges.get(index).start());
   }
 
+  /** Whether the file is as long as a reflink or a copy of these ranges. */
+  public boolean hasExpectedSize() throws IOException {
+    long size = Files.size(path);
+    return size == sizeBytes || size == Diffs.bytes(ranges);
+  }
+
   /** Whether it has every page either completely or not at all. */
   public boolean hasWholePages() {
     return ranges.stream()
@@ -85,20 +91,22 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
    * Copies these ranges into a new file, and reads them again. Returns the CRC of the copy; empty
    * if they have changed meanwhile.
    *
-   * @param earlier gives its other ranges to the copy, too
+   * @param earlier diffs, the lowest first, that give their other ranges to the copy too
    */
-  public OptionalInt copyTo(Path target, Optional<DiffCopy> earlier) throws IOException {
+  public OptionalInt copyTo(Path target, List<DiffCopy> earlier) throws IOException {
     Map<Path, List<Part>> sources = new HashMap<>(Map.of(path, inPlace(ranges)));
-    if (earlier.isPresent()) {
-      sources.put(earlier.get().path(), earlier.get().partsOutside(ranges));
+    List<Data> all = ranges;
+    for (int i = earlier.size() - 1; i >= 0; i--) {
+      DiffCopy below = earlier.get(i);
+      sources.put(below.path(), below.partsOutside(all));
+      all = Diffs.union(all, below.ranges());
     }
     PageCache.prefetch(path, ranges);
     SparseCrc copied = new SparseCrc();
     Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
     try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
         EarlyFlush flush = new EarlyFlush(target)) {
-      out.setLength(
-          Diffs.bytes(Diffs.union(ranges, earlier.map(DiffCopy::ranges).orElse(List.of()))));
+      out.setLength(Diffs.bytes(all));
       transfer(
           sources,
           (bytes, at) -> {

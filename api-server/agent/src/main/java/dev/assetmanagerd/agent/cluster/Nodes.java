@@ -69,7 +69,9 @@ public final class Nodes implements AutoCloseable {
   private final AtomicReference<CompletableFuture<String>> search =
       new AtomicReference<>(CompletableFuture.completedFuture(""));
   private volatile List<String> addresses = List.of();
-  private volatile boolean acceptsLayers;
+
+  /** Each upload asks first. Until then, assuming an old cluster would waste space in an outage. */
+  private volatile boolean acceptsLayers = true;
 
   private volatile String leader = "";
 

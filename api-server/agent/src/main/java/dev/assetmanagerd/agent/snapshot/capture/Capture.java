@@ -96,13 +96,23 @@ public final class Capture implements AutoCloseable {
         continue;
       }
       if (file.kind() == PlannedFile.Kind.DIFF) {
-        diffBases.put(file.name(), links.linkBase(plan.parent(), file));
+        diffBases.put(
+            file.name(), links.linkBase(plan.parent(), file, base -> asBase(file.name(), base)));
       }
       VmFile source = directory.file(file.source());
       sources.put(file.name(), source);
       dataBytes.put(file.name(), dataBytes(file.name(), source));
     }
     return Map.copyOf(dataBytes);
+  }
+
+  /**
+   * A layer needs only the save's own changes. An ordinary pack repeats the earlier ones anyway.
+   */
+  private ParentFile asBase(String name, ParentFile parent) {
+    return space.encoding(name) == Encoding.LAYERS
+        ? parent.chained(journal.countPending(plan.parent()))
+        : parent;
   }
 
   private long dataBytes(String name, VmFile source) throws IOException {
@@ -175,7 +185,7 @@ public final class Capture implements AutoCloseable {
   private Copied copyFile(String name, VmFile source) throws IOException {
     ParentFile base = diffBases.get(name);
     if (base != null) {
-      if (base.diff().isPresent()
+      if (!base.diffsToCopy().isEmpty()
           || source.dataBytes() < source.data().size() * MIN_CLONED_RANGE_BYTES
           || !tryClone(name, source, Form.DIFF)) {
         copyRanges(name, source, source.whole(), base);
@@ -207,7 +217,7 @@ public final class Capture implements AutoCloseable {
             .filter(old -> old.getSizeBytes() == source.sizeBytes())
             .isEmpty()
         ? Optional.empty()
-        : journal.asParent(plan.parent(), name, false);
+        : journal.asParent(plan.parent(), name, false).map(base -> asBase(name, base));
   }
 
   /**
@@ -269,7 +279,7 @@ public final class Capture implements AutoCloseable {
     files.expect(
         name,
         Form.DIFF,
-        own.copyTo(files.path(name, Form.DIFF), base.diff()).orElseThrow(source::changed));
+        own.copyTo(files.path(name, Form.DIFF), base.diffsToCopy()).orElseThrow(source::changed));
   }
 
   /**

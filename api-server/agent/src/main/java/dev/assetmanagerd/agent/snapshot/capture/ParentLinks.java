@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
  * Hard-links what a save takes from earlier ones, so that it depends on neither the cache nor the
@@ -30,9 +31,10 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
    * Links the file that a diff applies to, in whichever form this host has it. The caller closes
    * the result.
    */
-  ParentFile linkBase(KnownSet parent, PlannedFile diff) throws IOException {
+  ParentFile linkBase(KnownSet parent, PlannedFile diff, UnaryOperator<ParentFile> form)
+      throws IOException {
     try {
-      Optional<ParentFile> local = journal.asParent(parent, diff.name(), true);
+      Optional<ParentFile> local = journal.asParent(parent, diff.name(), true).map(form);
       if (local.isPresent() && linkOrClose(local.get(), diff)) {
         return local.get();
       }

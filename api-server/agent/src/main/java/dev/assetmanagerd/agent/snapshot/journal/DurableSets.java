@@ -82,8 +82,7 @@ public record DurableSets(BlobCache cache, SetFiles stored, Duration fetchTimeou
           new ParentFile.Link(
               member.get(), Optional.of(checksumOfMember(set, checksum)), /* trusted= */ true));
     }
-    return Optional.of(
-        new ParentFile(members, /* packed= */ true, Optional.empty(), Optional.empty()));
+    return Optional.of(ParentFile.of(members, /* packed= */ true));
   }
 
   private Optional<LocalBlob> cached(KnownSet set, String checksum) throws IOException {

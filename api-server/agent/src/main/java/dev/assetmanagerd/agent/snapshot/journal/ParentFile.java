@@ -1,7 +1,9 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.Publication.Linked;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -18,13 +20,23 @@ import java.util.Optional;
  * nothing. Its files stay until it is closed.
  *
  * @param links one plain file, or the members of a packed one from the top down
- * @param diff applies to the links, if the parent is pending. The next diff includes it, so that
- *     diffs form no chains
+ * @param diffs apply to the links, the lowest first, if the parent is pending
+ * @param linksDiffs whether the next save links those, instead of copying them into its own diff
  * @param reflink the links and the diff in one file
  */
 public record ParentFile(
-    List<Link> links, boolean packed, Optional<DiffCopy> diff, Optional<Path> reflink)
+    List<Link> links,
+    boolean packed,
+    List<DiffChain.Step> diffs,
+    boolean linksDiffs,
+    Optional<Path> reflink)
     implements AutoCloseable {
+  /** Without this limit, a VM whose uploads never quite catch up would keep all its diffs. */
+  private static final int MAX_UPLOADED_DIFFS = 8;
+
+  /** A reader has the ranges of all diffs in memory. */
+  private static final int MAX_CHAINED_RANGES = 250_000;
+
   /**
    * One of the files.
    *
@@ -42,11 +54,29 @@ public record ParentFile(
   }
 
   public static ParentFile of(Link plain) {
-    return new ParentFile(List.of(plain), false, Optional.empty(), Optional.empty());
+    return of(List.of(plain), /* packed= */ false);
+  }
+
+  static ParentFile of(List<Link> links, boolean packed) {
+    return new ParentFile(links, packed, List.of(), /* linksDiffs= */ false, Optional.empty());
+  }
+
+  /** The same file for a save that links the diffs, unless their chain is too long. */
+  public ParentFile chained(long pendingSaves) {
+    boolean isShort =
+        diffs.size() <= pendingSaves + MAX_UPLOADED_DIFFS
+            && diffs.stream().skip(1).mapToLong(step -> step.copy().ranges().size()).sum()
+                <= MAX_CHAINED_RANGES;
+    return new ParentFile(links, packed, diffs, isShort, reflink);
+  }
+
+  /** The diffs that the next one must include, the lowest first. */
+  public List<DiffCopy> diffsToCopy() {
+    return linksDiffs ? List.of() : Lists.transform(diffs, DiffChain.Step::copy);
   }
 
   public boolean isPlain() {
-    return !packed && diff.isEmpty();
+    return !packed && diffs.isEmpty();
   }
 
   /** One file that is known to have all bytes of the parent, and that no VM can write to. */
@@ -60,16 +90,31 @@ public record ParentFile(
   public Layers layers() throws IOException {
     List<Path> paths = links.stream().map(link -> link.blob().path()).toList();
     Layers below = packed ? Layers.ofPack(paths) : Layers.of(paths.get(0));
-    return diff.map(below::with).orElse(below);
+    for (DiffChain.Step step : diffs) {
+      below = below.with(step.copy());
+    }
+    return below;
   }
 
-  /** The ranges of a diff over the links that also has these changes. */
+  /** The ranges of the next diff, which has these changes. */
   public List<Data> rangesWith(List<Data> changes) {
-    return Diffs.union(changes, diff.map(DiffCopy::ranges).orElse(List.of()));
+    return diffsToCopy().stream().map(DiffCopy::ranges).reduce(changes, Diffs::union);
   }
 
   /** Makes the links for a file of a new snapshot, and records their checksums. */
   public void linkInto(PendingFiles files, String name) throws IOException {
+    List<DiffChain.Step> chain =
+        diffs.stream().filter(step -> linksDiffs && !step.copy().ranges().isEmpty()).toList();
+    files.setLinked(
+        name,
+        Linked.newBuilder()
+            .setPacked(packed)
+            .setMembers(links.size())
+            .setDiffs(chain.size())
+            .build());
+    if (!chain.isEmpty()) {
+      new DiffChain(files, name, chain.get(0).copy().sizeBytes()).link(chain);
+    }
     for (int i = 0; i < links.size(); i++) {
       Link link = links.get(i);
       Slot slot = Slot.of(name, packed, i);

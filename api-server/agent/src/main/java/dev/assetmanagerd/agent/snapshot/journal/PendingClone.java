@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Provides a large file of a pending save without reading or copying it, where the cache has
@@ -42,19 +44,27 @@ public record PendingClone(PendingFile file) {
 
   private boolean patchParent() throws IOException {
     PendingFiles files = file.files();
-    Optional<DiffCopy> diff = file.exactDiff();
+    Optional<DiffCopy> own = file.exactDiff();
+    Optional<List<DiffChain.Step>> earlier = file.chain().steps();
+    if (own.isEmpty() || earlier.isEmpty()) {
+      return false;
+    }
+    List<DiffCopy> diffs =
+        Stream.concat(earlier.get().stream().map(DiffChain.Step::copy), own.stream()).toList();
     Path parent = file.path(Form.LINK);
     Path clone =
-        diff.isPresent() && isLargeAndTrusted(parent)
+        diffs.stream().allMatch(DiffCopy::hasWholePages) && isLargeAndTrusted(parent)
             ? files.room.newClone(parent).orElse(null)
             : null;
     if (clone == null) {
       return false;
     }
     try {
-      files.room.freeDisk(Diffs.bytes(diff.orElseThrow().ranges()));
-      Layers.patch(clone, diff.orElseThrow());
-      if (!file.hasDiff() || !files.trusted.contains(parent)) {
+      for (DiffCopy diff : diffs) {
+        files.room.freeDisk(Diffs.bytes(diff.ranges()));
+        Layers.patch(clone, diff);
+      }
+      if (!file.hasDiffs(/* quickly= */ false) || !files.trusted.contains(parent)) {
         return false;
       }
       files.trusted.add(Files.move(clone, file.path(Form.CLONE), StandardCopyOption.ATOMIC_MOVE));

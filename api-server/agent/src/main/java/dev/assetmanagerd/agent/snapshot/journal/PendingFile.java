@@ -5,6 +5,7 @@ import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.Publication.Linked;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.host.files.MovableFile;
@@ -12,7 +13,6 @@ import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
-import dev.assetmanagerd.storage.place.Diffs;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -44,6 +44,11 @@ public record PendingFile(
 
   public boolean isInherited() {
     return !isDiff() && entry.containsLinkedNanos(name);
+  }
+
+  DiffChain chain() {
+    return new DiffChain(
+        files, name, KnownSets.file(entry.getContent(), name).orElseThrow().getSizeBytes());
   }
 
   DiffCopy diff() {
@@ -188,7 +193,8 @@ public record PendingFile(
     if (checked ? files.trusted.check(path(Form.PLAIN), this::hasPlain) : mayHavePlain()) {
       return Optional.of(ParentFile.of(link(name, Form.PLAIN)));
     }
-    if (!isDiff() || !(checked ? hasDiffAndLinks(/* quickly= */ true) : hasDiff())) {
+    if (!isDiff()
+        || !(checked ? hasDiffAndLinks(/* quickly= */ true) : hasDiffs(/* quickly= */ true))) {
       return Optional.empty();
     }
     // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
@@ -203,17 +209,24 @@ public record PendingFile(
   }
 
   private Optional<ParentFile> overLinks() throws IOException {
-    boolean packed = Files.exists(path(Form.LINK_PACK));
-    if (!packed && !isLinkUntouched()) {
+    boolean packed = files.linked(name).getPacked();
+    Optional<List<DiffChain.Step>> earlier = chain().steps();
+    if (earlier.isEmpty() || !(packed ? Files.exists(path(Form.LINK_PACK)) : isLinkUntouched())) {
       return Optional.empty();
     }
+    List<DiffChain.Step> diffs = new ArrayList<>(earlier.get());
+    diffs.add(
+        new DiffChain.Step(
+            diff(),
+            files.checksum(name, Form.DIFF).orElse(Checksum.getDefaultInstance()),
+            Optional.empty()));
     Optional<Path> clone =
         files.trusted.contains(path(Form.CLONE)) ? Optional.of(path(Form.CLONE)) : Optional.empty();
     List<ParentFile.Link> links = new ArrayList<>();
     for (ParentFile.Slot slot : slots()) {
       links.add(link(slot.name(), slot.form()));
     }
-    return Optional.of(new ParentFile(links, packed, Optional.of(diff()), clone));
+    return Optional.of(new ParentFile(links, packed, diffs, /* linksDiffs= */ false, clone));
   }
 
   private ParentFile.Link link(String slot, Form form) throws IOException {
@@ -223,19 +236,19 @@ public record PendingFile(
   }
 
   private List<ParentFile.Slot> slots() {
-    boolean packed =
-        files.checksum(name, Form.LINK_PACK).isPresent() || Files.exists(path(Form.LINK_PACK));
-    return IntStream.iterate(0, i -> i + 1)
-        .mapToObj(i -> ParentFile.Slot.of(name, packed, i))
-        .takeWhile(
-            slot ->
-                files.checksum(slot.name(), slot.form()).isPresent()
-                    || Files.exists(files.path(slot.name(), slot.form())))
+    Linked linked = files.linked(name);
+    return IntStream.range(0, linked.getMembers())
+        .mapToObj(i -> ParentFile.Slot.of(name, linked.getPacked(), i))
         .toList();
   }
 
+  /** Whether its own diff and the earlier ones are intact. */
+  boolean hasDiffs(boolean quickly) throws IOException {
+    return hasDiff() && chain().isIntact(quickly);
+  }
+
   private boolean hasDiffAndLinks(boolean quickly) throws IOException {
-    boolean intact = hasDiff();
+    boolean intact = hasDiffs(quickly);
     for (ParentFile.Slot slot : slots()) {
       Path file = files.path(slot.name(), slot.form());
       PendingFiles.Check check =
@@ -274,9 +287,7 @@ public record PendingFile(
   }
 
   public boolean hasDiff() throws IOException {
-    return files.isIntact(name, Form.DIFF)
-        && (hasExpectedSize(path(Form.DIFF))
-            || Files.size(path(Form.DIFF)) == Diffs.bytes(diff().ranges()));
+    return files.isIntact(name, Form.DIFF) && diff().hasExpectedSize();
   }
 
   /** Whether the link looks as it did when the save was accepted. Reads no bytes. */

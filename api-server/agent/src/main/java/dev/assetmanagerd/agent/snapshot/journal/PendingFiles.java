@@ -2,12 +2,15 @@ package dev.assetmanagerd.agent.snapshot.journal;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.ImmutableSet;
+import com.google.common.collect.Sets;
 import com.google.common.io.MoreFiles;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.Publication.Linked;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
@@ -50,6 +53,9 @@ public final class PendingFiles {
     /** Instead of that link: the parent's pack, and the members below it. */
     LINK_PACK,
     LINK_BASE,
+    /** One diff of a {@link DiffChain}, and its description. */
+    LINK_DIFF,
+    LINK_RANGES,
     /**
      * Keeps space on the disk for a merge or for the parent's table, and is deleted just before
      * that is written.
@@ -82,10 +88,47 @@ public final class PendingFiles {
   /** By the names of the files in the directory. */
   private final Map<String, Checksum> checksums;
 
-  PendingFiles(Path directory, CacheRoom room, Map<String, Checksum> checksums) {
+  /** By the names of the files of the set. */
+  private final Map<String, Linked> linked;
+
+  PendingFiles(Path directory, CacheRoom room, Publication entry) {
     this.directory = directory;
     this.room = room;
-    this.checksums = new ConcurrentHashMap<>(checksums);
+    this.checksums = new ConcurrentHashMap<>(entry.getChecksumsMap());
+    this.linked = new ConcurrentHashMap<>(entry.getLinkedMap());
+    for (String name :
+        Sets.difference(entry.getDiffsMap().keySet(), entry.getLinkedMap().keySet())) {
+      linked.put(name, linkedByOlderProgram(name));
+    }
+  }
+
+  private Linked linkedByOlderProgram(String name) {
+    boolean packed = isKnown(ParentFile.Slot.of(name, /* packed= */ true, 0));
+    int members = 1;
+    while (isKnown(ParentFile.Slot.of(name, packed, members))) {
+      members++;
+    }
+    return Linked.newBuilder().setPacked(packed).setMembers(members).build();
+  }
+
+  private boolean isKnown(ParentFile.Slot slot) {
+    return checksum(slot.name(), slot.form()).isPresent()
+        || Files.exists(path(slot.name(), slot.form()));
+  }
+
+  /** One plain file, unless something else is recorded. */
+  Linked linked(String name) {
+    return linked.getOrDefault(name, Linked.newBuilder().setMembers(1).build());
+  }
+
+  void setLinked(String name, Linked links) {
+    linked.put(name, links);
+  }
+
+  /** Adds what a restart must know about the files. */
+  @CanIgnoreReturnValue
+  Publication.Builder describeIn(Publication.Builder entry) {
+    return entry.putAllChecksums(checksums).putAllLinked(linked);
   }
 
   public Path directory() {
@@ -104,16 +147,17 @@ public final class PendingFiles {
     return name + "/" + which;
   }
 
-  private static String fileName(String name, Form form) {
-    return Manifests.checksum(ByteString.copyFromUtf8(name)) + "." + Ascii.toLowerCase(form.name());
+  private String fileName(String name, Form form) {
+    // After a downgrade, an agent would skip the earlier diffs. If it finds no link, it fetches the
+    // parent instead.
+    boolean hidden = (form == Form.LINK || form == Form.LINK_PACK) && linked(name).getDiffs() > 0;
+    return Manifests.checksum(ByteString.copyFromUtf8(hidden ? part(name, "chained") : name))
+        + "."
+        + Ascii.toLowerCase(form.name());
   }
 
   public static long modifiedNanos(Path file) throws IOException {
     return Files.getLastModifiedTime(file).to(TimeUnit.NANOSECONDS);
-  }
-
-  public Map<String, Checksum> checksums() {
-    return Map.copyOf(checksums);
   }
 
   public Optional<Checksum> checksum(String name, Form form) {

@@ -112,8 +112,7 @@ public final class SnapshotJournal {
       lastNumber = Math.max(lastNumber, entry.getNumber());
       if (isPending(entry)) {
         PendingFiles own =
-            new PendingFiles(
-                disk.directoryOf(entry.getToken()), cache.room(), entry.getChecksumsMap());
+            new PendingFiles(disk.directoryOf(entry.getToken()), cache.room(), entry);
         own.recount();
         files.put(entry.getToken(), own);
       }
@@ -297,7 +296,7 @@ public final class SnapshotJournal {
    */
   public PendingFiles begin(String token, String id) throws IOException {
     requireRoomFor(id);
-    return new PendingFiles(disk.begin(token), cache.room(), Map.of());
+    return new PendingFiles(disk.begin(token), cache.room(), Publication.getDefaultInstance());
   }
 
   /** Throws if the id is taken, or too many saves are pending. */
@@ -313,10 +312,14 @@ public final class SnapshotJournal {
     }
   }
 
+  /** How many of a set and its ancestors are pending. */
+  public long countPending(KnownSet set) {
+    return set.getMarksList().stream().filter(files::containsKey).count();
+  }
+
   /** Throws if too many snapshots that a new one would come from are pending. */
   public void requireRoomAfter(KnownSet parent) {
-    if (parent.getMarksList().stream().filter(files::containsKey).count()
-        >= MAX_PENDING_ANCESTORS) {
+    if (countPending(parent) >= MAX_PENDING_ANCESTORS) {
       throw ApiErrors.resourceExhausted(
           MAX_PENDING_ANCESTORS
               + " snapshots of this VM wait for their upload on this host; try again later");
@@ -331,7 +334,7 @@ public final class SnapshotJournal {
     Publication entry;
     synchronized (this) {
       requireRoomFor(draft.getSet().getId());
-      entry = draft.toBuilder().setNumber(++lastNumber).putAllChecksums(own.checksums()).build();
+      entry = own.describeIn(draft.toBuilder()).setNumber(++lastNumber).build();
       disk.add(entry);
       entries.put(entry.getToken(), entry);
       files.put(entry.getToken(), own);
@@ -349,7 +352,7 @@ public final class SnapshotJournal {
     Optional<Publication.Builder> now =
         find(entry.getToken()).filter(SnapshotJournal::isPending).map(Publication::toBuilder);
     if (now.isPresent()) {
-      files(entry).ifPresent(own -> now.get().putAllChecksums(own.checksums()));
+      files(entry).ifPresent(own -> own.describeIn(now.get()));
       change.accept(now.get());
       Publication changed = now.get().build();
       disk.replace(changed);
@@ -365,7 +368,13 @@ public final class SnapshotJournal {
         entry,
         end.andThen(
             ended ->
-                ended.clearParent().clearDiffs().clearDirectory().clearPlan().clearChecksums()));
+                ended
+                    .clearParent()
+                    .clearDiffs()
+                    .clearDirectory()
+                    .clearPlan()
+                    .clearChecksums()
+                    .clearLinked()));
     failPoints.hit(FailPoint.PUBLISH_AFTER_END);
     Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingFiles::release);
     ends.incrementAndGet();

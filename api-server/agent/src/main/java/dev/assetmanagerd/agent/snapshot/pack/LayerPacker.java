@@ -189,6 +189,9 @@ final class LayerPacker implements Closeable {
   }
 
   private LayerWriter.Written writeChanges(LayerStack below, PageTable known) throws IOException {
+    if (Files.notExists(path(PackFiles.tableOf(file.name())))) {
+      files.room.freeDisk(PageTable.maxBytes(sizeBytes, known.dataBytes()));
+    }
     Optional<DiffCopy> diff = file.exactDiff();
     if (diff.isPresent()) {
       try {

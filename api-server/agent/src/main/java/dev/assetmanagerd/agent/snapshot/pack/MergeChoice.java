@@ -108,9 +108,9 @@ final class MergeChoice {
   @CanIgnoreReturnValue
   private boolean tryWhole(Map<String, LayerMerges> some) throws IOException {
     Map<String, Pack> estimates = new HashMap<>();
-some.forEach((name, file) -> estimates.put(name, estimate(name, file.estimateWhole())));
-if (check(estimates).isEmpty()) {
-return false;
+    some.forEach((name, file) -> estimates.put(name, estimate(name, file.estimateWhole())));
+    if (check(estimates).isEmpty()) {
+      return false;
     }
     Map<String, PackDraft> drafts = new HashMap<>();
     for (var file : some.entrySet()) {

@@ -58,7 +58,12 @@ public record PackFiles(PendingFile file) {
     if (Manifests.isLayered(stored) && table.isPresent() && Files.exists(file.path(Form.TABLE))) {
       file.journal().tables().add(stored, file.path(Form.TABLE), table.get().getSparseCrc());
     }
-    Optional<Path> clone = file.isDiff() ? new PendingClone(file).find() : Optional.empty();
+    // After an outage, only the last of a VM's saves is worth patching together.
+    boolean superseded =
+        file.journal().pending().stream()
+            .anyMatch(later -> later.getParent().getPublication().equals(file.entry().getToken()));
+    Optional<Path> clone =
+        file.isDiff() && !superseded ? new PendingClone(file).find() : Optional.empty();
     if (clone.isPresent()) {
       OptionalInt crc =
           files.checksum(file.name(), Form.PLAIN).stream()

@@ -40,6 +40,13 @@ public record UploadSpace(
     if (encoding == Encoding.PLAIN) {
       return changes.isEmpty() || files.tryReserve(name, Form.RESERVE, dataBytes);
     }
+    if (encoding == Encoding.LAYERS
+        && changes.isPresent()
+        && journal.countPending(planned.getParent()) > 0) {
+      // A VM's saves are uploaded in order, so the later ones reuse the space of two tables.
+      return files.tryReserve(name, Form.PACKING, Packs.maxBytes(Diffs.bytes(changes.get())))
+          && (journal.countPending(planned.getParent()) > 1 || tryReserveTables(name, dataBytes));
+    }
     long bytes = changes.isEmpty() ? dataBytes : bytesToPack(name, changes.get(), dataBytes);
     return files.tryReserve(name, Form.PACKING, Packs.maxBytes(bytes))
         && (encoding == Encoding.PACK || tryReserveTables(name, dataBytes));

@@ -217,7 +217,7 @@ public abstract class JournalFixture {
   void restartWithOldEntry(Publication entry) throws IOException {
     Files.write(
         temp.resolve("agent/snapshots/" + entry.getToken()),
-        CheckedFiles.encode(entry.toBuilder().clearChecksums().build()));
+        CheckedFiles.encode(entry.toBuilder().clearChecksums().clearLinked().build()));
     Files.delete(temp.resolve("cache/pending/" + entry.getToken() + "/entry"));
     restart();
   }

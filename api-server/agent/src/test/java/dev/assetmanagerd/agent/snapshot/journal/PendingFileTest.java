@@ -179,7 +179,10 @@ class PendingFileTest extends JournalFixture {
           .hasSameBinaryContentAs(temp.resolve("store/pack"));
       link(old, entry, files);
     }
-    var unused = journal.accept(entry.build(), files);
+    Publication accepted = journal.accept(entry.build(), files);
+    journal.update(accepted, Publication.Builder::clearLinked); // as format level 9 wrote it
+    restart();
+    assertThat(file(2).files().linked(MEMORY)).isEqualTo(accepted.getLinkedOrThrow(MEMORY));
     assertPacks(2);
 
     harm.to(file(2).path(Form.LINK_BASE));
