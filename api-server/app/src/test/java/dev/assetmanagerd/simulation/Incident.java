@@ -1,7 +1,6 @@
 package dev.assetmanagerd.simulation;
 
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.simulation.Script.Step;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
@@ -104,7 +103,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
       case NONE -> {}
       case DISK_ROLLED_BACK -> Trees.copy(anyCopy("the node", site.nodeDisks), site.node.data());
       case RESTORED_FROM_BACKUP -> site.commands.restore(anyCopy("the registry", site.backups));
-      case LOST -> DurableFiles.deleteRecursively(site.node.data());
+      case LOST -> site.loseRegistry();
     }
   }
 
@@ -145,6 +144,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
 
   private void recover() throws IOException {
     site.commands.recover(RecoverVmsRequest.newBuilder().setForce(script.oneIn(2))).ok();
+    site.recovered();
     for (SiteVm vm : site.vms) {
       vm.checkSaves(site.node); // now, because later saves would replace one that is missing
     }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.simulation;
 import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.ListMultimap;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.simulation.Script.Step;
 import java.io.IOException;
@@ -28,6 +29,9 @@ final class Site implements AutoCloseable {
   final ListMultimap<SimulatedHost, Path> hostDisks = ArrayListMultimap.create();
   private final Closing parts = new Closing();
   private int names;
+
+  /** An empty cluster on a used store does not serve the agents until it has recovered. */
+  private boolean registryIsEmpty;
 
   Site(Script script, Path root) throws IOException {
     this.script = script;
@@ -62,6 +66,18 @@ final class Site implements AutoCloseable {
     script.log("the node starts");
     node.start();
     hosts.forEach(host -> host.link.exchangeReports());
+    if (!registryIsEmpty) {
+      hosts.forEach(SimulatedHost::awaitContact);
+    }
+  }
+
+  void loseRegistry() throws IOException {
+    DurableFiles.deleteRecursively(node.data());
+    registryIsEmpty = true;
+  }
+
+  void recovered() {
+    registryIsEmpty = false;
     hosts.forEach(SimulatedHost::awaitContact);
   }
 
