@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts a cluster of three nodes and an agent, runs the clients and the examples against them, and stops the cluster.
-# The ports of `./assetmanagerd dev` must be free.
+# Starts a cluster of three nodes and two agents, runs the clients and the examples against them, and stops the cluster.
+# The ports of `./assetmanagerd dev` must be free, and the packages must be built (mvn package -Pfull).
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -12,7 +12,7 @@ if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
 fi
 
 dir=$(mktemp -d)
-"$root/assetmanagerd" dev --agents 1 --dir "$dir/cluster" >"$dir/dev.log" 2>&1 &
+"$root/assetmanagerd" dev --agents 2 --dir "$dir/cluster" >"$dir/dev.log" 2>&1 &
 cluster=$!
 
 stop() {
@@ -29,7 +29,7 @@ trap stop EXIT
 
 # The launcher may have to build the program first.
 deadline=$((SECONDS + 600))
-for url in "${urls[@]}" http://127.0.0.1:8093; do
+for url in "${urls[@]}" http://127.0.0.1:{8093,8193}; do
   until curl --silent --fail --output /dev/null --max-time 2 "$url/readyz"; do
     kill -0 "$cluster" 2>/dev/null || { echo "clients: the cluster did not start"; exit 1; }
     [ "$SECONDS" -lt "$deadline" ] || { echo "clients: $url is not ready in time"; exit 1; }
@@ -38,4 +38,5 @@ for url in "${urls[@]}" http://127.0.0.1:8093; do
 done
 
 CLIENTS_PREPARE_DIRECTORY="$dir/cluster/jails" "$here/run.sh" "${urls[@]}"
-"$here/run-examples.sh" 127.0.0.1:8093 "$dir/cluster/a1/jails"
+tar -xzf "$root"/deploy/package/target/assetmanagerd-[0-9]*.tar.gz -C "$dir" --strip-components=1
+"$here/run-examples.sh" "$dir/system/usr/share" "$dir/cluster" 127.0.0.1:{8093,8193}

@@ -1,14 +1,32 @@
 #!/usr/bin/env bash
-# run-examples.sh AGENT_ADDRESS JAILS: lets each program of docs/api/own-program.md boot and resume a VM.
+# run-examples.sh SHARE DEV_DIRECTORY AGENT OTHER_AGENT: follows the recipes of docs/api/clients.md with the files of a
+# package, and runs the example programs against "dev --agents 2".
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-agent=$1 jails=$2
+export share=$1
+docs=$share/doc/assetmanagerd jails=$2/a1/jails other_jails=$2/a2/jails agent=$3 other=$4
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 am() { "$root/assetmanagerd" "$@" --endpoint "$agent"; }
 
-cp -r "$root/docs/examples/go" "$work/go"
-(cd "$work/go" && "$root/proto/generate-go" && go vet . && go build -o ../startvm .)
+block() { # SECTION LANGUAGE
+  sed -n "/^## $1/,/^## /p" "$docs/api/clients.md" | sed -n "/^\`\`\`$2/,/^\`\`\`\$/{/^\`/!p}"
+}
+
+fails_with() { # EXIT_CODE OUTPUT_PATTERN COMMAND...
+  local said code=0
+  said=$("${@:3}" 2>&1) || code=$?
+  [[ $code == "$1" && $said =~ $2 ]] || { echo "${*:3}: expected $1 and $2, but got $code and $said"; exit 1; }
+}
+
+cp -r "$docs/examples/go" "$work/Go"
+mkdir "$work"/{Python,TypeScript}
+echo '{}' >"$work/TypeScript/package.json"
+for language in Go Python TypeScript; do
+  (cd "$work/$language" && bash -ec "$(block $language bash)")
+done
+(cd "$work/Go" && go vet . && go build -o ../startvm .)
+install "$docs/examples/start_vm.py" "$work"
 mkdir "$work/set"
 echo base >"$work/set/base"
 am set upload "$work/set" --packed --id example --shared base --empty disk=16MiB --channel example/stable
@@ -16,15 +34,28 @@ am set upload "$work/set" --packed --id example --shared base --empty disk=16MiB
 # The memory of this VM lists how it was started.
 # shellcheck disable=SC2016 # its own shell expands it
 monitor=(sh -c '{ [ "$1" = boot ] || cat memory; echo "$1"; } >memory.new; echo "$1" >state' monitor)
-for program in "$work/startvm" "$root/docs/examples/start_vm.py"; do
+for program in "$work/startvm" "$work/start_vm.py"; do
   name=${program##*/}
   vm=$jails/$name
   "$program" "http://$agent" "$name" example/stable "$vm" "${monitor[@]}"
   save=$("$program" "http://$agent" "$name" example/stable "$vm" "${monitor[@]}")
   am vm prepare "$name" --target "$vm.resumed" -o json | jq -e --arg save "$save" '.saveId == $save'
   printf 'boot\nresume\n' | diff - "$vm.resumed/memory"
-  said=$("$program" "http://$agent" "$name" example/stable "$vm" true 2>&1) && exit 1
-  grep failed_precondition <<<"$said"
-  said=$("$program" "http://$agent" other no/such "$vm" true 2>&1) && exit 1
-  grep not_found <<<"$said"
+  fails_with 1 not_found "$program" "http://$agent" other no/such "$vm" true
 done
+
+fails_with 1 failed_precondition "$work/startvm" "http://$other" startvm example/stable "$other_jails/owned" true
+fails_with 3 '^a1$' "$work/start_vm.py" "http://$other" startvm example/stable "$other_jails/owned" true
+am vm create unfit --from example/stable --require label.gpu=yes
+fails_with 4 '^label.gpu$' "$work/start_vm.py" "http://$agent" unfit example/stable "$jails/unfit" true
+
+(cd "$work/Python" && block Python python | sed "s/127.0.0.1:8093/$agent/" | .venv/bin/python - | grep -o "name='unfit'")
+
+node "$work/TypeScript/move-vm.mjs" example/stable "http://$agent" "$jails" "http://$other" "$other_jails" | tee "$work/moved"
+diff - "$work/moved" <<END
+original: boot
+original: boot resume
+fork: boot resume resume
+original: deleted
+fork: deleted
+END

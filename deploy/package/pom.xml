@@ -131,6 +131,13 @@
                   <targetPath>${root}/usr/share/assetmanagerd/proto</targetPath>
                 </resource>
                 <resource>
+                  <directory>../../proto</directory>
+                  <targetPath>${root}/usr/share/assetmanagerd/proto</targetPath>
+                  <includes>
+                    <include>generate-go</include>
+                  </includes>
+                </resource>
+                <resource>
                   <directory>../../docs</directory>
                   <targetPath>${root}/usr/share/doc/assetmanagerd</targetPath>
                 </resource>

@@ -6,6 +6,9 @@ usage: start_vm.py AGENT_URL NAME CHANNEL DIRECTORY COMMAND...
 A new VM is made of the set that CHANNEL points to.
 COMMAND stands for your monitor. It runs in DIRECTORY, gets "boot" or "resume" as its last argument, and leaves the
 files memory.new and state. If it fails, DIRECTORY stays the VM's owner, because its disks are not saved.
+
+For your scheduler, the exit code is 3 if the VM has another owner, whose host is printed, and 4 if this host cannot
+run it, in which case the unmet requirements are printed.
 """
 
 import http.client
@@ -19,9 +22,12 @@ import uuid
 
 
 class CallError(Exception):
-    def __init__(self, code, message, retry_after=0):
+    def __init__(self, code, message, retry_after=0, details=()):
         super().__init__(f"{code}: {message}")
+        info = next((detail.get("debug", {}) for detail in details if detail["type"] == "google.rpc.ErrorInfo"), {})
         self.code = code
+        self.reason = info.get("reason")
+        self.values = info.get("metadata", {})
         self.retry_after = retry_after
         self.temporary = retry_after > 0 or code in ("unavailable", "deadline_exceeded")
 
@@ -34,7 +40,8 @@ def post(url, message, headers, seconds):
             return json.load(response)
     except urllib.error.HTTPError as error:
         body = json.load(error)
-        raise CallError(body["code"], body.get("message"), int(error.headers.get("Retry-After", 0))) from None
+        retry_after = int(error.headers.get("Retry-After", 0))
+        raise CallError(body["code"], body.get("message"), retry_after, body.get("details", ())) from None
     except (OSError, http.client.HTTPException) as error:
         raise CallError("unavailable", error) from None
 
@@ -61,11 +68,21 @@ def run(agent, name, channel, directory, *command):
     except CallError as error:
         if error.code != "already_exists":
             raise
-    prepared = call(agent, "PrepareVm", {"name": name, "targetPath": directory})
+    try:
+        prepared = call(agent, "PrepareVm", {"name": name, "targetPath": directory})
+    except CallError as error:
+        if error.reason == "VM_OWNED":
+            print(error.values["owner_host"])
+            sys.exit(3)
+        if error.reason == "HOST_UNFIT":
+            print(error.values["unmet"])
+            sys.exit(4)
+        raise
+    this_run = {"name": name, "ownershipToken": prepared["ownershipToken"]}
     subprocess.run([*command, prepared["action"]], cwd=directory, check=True)
     files = [{"name": "memory", "source": "memory.new"}, {"name": "state"}]
-    saved = call(agent, "SaveVm", {"name": name, "files": files, "release": True})
-    call(agent, "AwaitVm", {"name": name})
+    saved = call(agent, "SaveVm", {**this_run, "files": files, "release": True})
+    call(agent, "AwaitVm", this_run)
     print(saved["saveId"])
 
 

@@ -70,11 +70,11 @@ func run(url, name, channel, directory string, command []string) error {
 	}
 
 	files := []*setv1.SnapshotFile{{Name: "memory", Source: "memory.new"}, {Name: "state"}}
-	saved, err := call(vms.SaveVm, &vmv1.SaveVmRequest{Name: name, Files: files, Release: true})
+	saved, err := call(vms.SaveVm, &vmv1.SaveVmRequest{Name: name, OwnershipToken: prepared.OwnershipToken, Files: files, Release: true})
 	if err != nil {
 		return err
 	}
-	if _, err := call(vms.AwaitVm, &vmv1.AwaitVmRequest{Name: name}); err != nil {
+	if _, err := call(vms.AwaitVm, &vmv1.AwaitVmRequest{Name: name, OwnershipToken: prepared.OwnershipToken}); err != nil {
 		return err
 	}
 	fmt.Println(saved.SaveId)
