@@ -13,6 +13,7 @@ import dev.assetmanagerd.watch.v1.VmDetail;
 import dev.assetmanagerd.watch.v1.VmSummary;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.List;
@@ -23,11 +24,12 @@ import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
 
 /**
- * Keeps a copy of all VMs from their changes alone, and switches to another node every second. Each
+ * Keeps a copy of all VMs from their changes alone, and keeps switching between the nodes. Each
  * change must begin with the state in which the previous one has left its VM.
  */
 public final class VmObserver extends Observer {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
+  private static final int RESPONSES_PER_NODE = 3;
 
   private final List<Node> nodes;
   private final Map<String, VmSummary> copy = new ConcurrentHashMap<>();
@@ -45,19 +47,20 @@ public final class VmObserver extends Observer {
   }
 
   @Override
-  void look(Findings findings) {
+  void look(Findings findings) throws Exception {
     Node node = nodes.get(looks++ % nodes.size());
     var request = WatchAssetsRequest.newBuilder().addKinds(Change.Kind.KIND_VM).setAfter(position);
-    try {
-      WatchServiceGrpc.newBlockingStub(node.failFastChannel())
-          .withDeadlineAfter(1, TimeUnit.SECONDS)
-          .watchAssets(request.build())
-          .forEachRemaining(
-              response -> {
-                response.getChangesList().forEach(change -> apply(change, findings));
-                findings.count("changes from " + node.id(), response.getChangesCount());
-                position = response.getPosition();
-              });
+    var stub =
+        WatchServiceGrpc.newBlockingStub(node.failFastChannel())
+            .withDeadlineAfter(20, TimeUnit.SECONDS);
+    try (Context.CancellableContext call = Context.current().withCancellation()) {
+      var responses = call.call(() -> stub.watchAssets(request.build()));
+      for (int i = 0; i < RESPONSES_PER_NODE && responses.hasNext(); i++) {
+        var response = responses.next();
+        response.getChangesList().forEach(change -> apply(change, findings));
+        findings.count("changes from " + node.id(), response.getChangesCount());
+        position = response.getPosition();
+      }
     } catch (StatusRuntimeException e) {
       findings.count("streams that ended as " + e.getStatus().getCode(), 1);
     }
