@@ -94,6 +94,12 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
+    if (command.getMarkDeleting().getKeepKernels()) {
+      kind = Math.max(kind, Feature.KEPT_KERNELS.level());
+    }
+    if (command.getRecoverVm().getNote().hasReplaced()) {
+      kind = Math.max(kind, Feature.REPLACED_SAVES.level());
+    }
     if (set.getFilesShareLabels()) {
       kind = Math.max(kind, Feature.LAYERS.level());
     }

@@ -258,12 +258,15 @@ class ImportRulesTest {
   }
 
   @Test
-  void assetOfADeletedBlobIsNotImported() {
+  void deletedBlobCanBeImportedAgainFromLevelTen() {
     registry.one(register(asset("a").toBuilder().setLocation("blobs/b").build()));
     registry.one(mark("a"));
     assertSkipped(assets(old("b")), Reason.REASON_BEING_DELETED);
     registry.one(purge("a"));
     assertSkipped(assets(old("b")), Reason.REASON_BEING_DELETED);
+
+    registry.one(raiseFormatLevel(10));
+    assertThat(result(assets(old("b"))).getVerdict()).isEqualTo(Verdict.VERDICT_IMPORTED);
   }
 
   @Test

@@ -35,7 +35,7 @@ final class Model {
   final ModelManagedVm managed = new ModelManagedVm(this);
   final ModelErasures erasures = new ModelErasures(this, managed);
   final ModelStore store = new ModelStore();
-  private final ModelImports imports = new ModelImports(this);
+  final ModelImports imports = new ModelImports(this);
 
   /** The cluster clock. */
   long clock;

@@ -274,6 +274,9 @@ final class ModelAssets {
       }
       Asset.Builder asset = existing(id);
       model.leases.endAll(id);
+      if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE) {
+        model.imports.collected(id);
+      }
       boolean kept = window > 0;
       if (kept) {
         model.deleted.add(asset.build(), window);

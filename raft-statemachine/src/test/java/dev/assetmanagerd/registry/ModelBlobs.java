@@ -50,11 +50,6 @@ final class ModelBlobs {
     return reservation != null && reservation.until() > model.clock ? reservation : null;
   }
 
-  /** Condemned, or deleted so recently that the location cannot be used. */
-  boolean tombstone(String location) {
-    return condemned.contains(location) || gone.getOrDefault(location, 0L) > model.clock;
-  }
-
   private static @Nullable String malformed(ReserveBlob c) {
     if (c.getReservationId().isEmpty()) {
       return Model.no(Rule.RULE_INVALID, "reservation_id");

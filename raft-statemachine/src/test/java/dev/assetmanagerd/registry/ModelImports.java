@@ -24,6 +24,10 @@ final class ModelImports {
     this.model = model;
   }
 
+  void collected(String id) {
+    assetsBefore.remove(id);
+  }
+
   String assets(ImportAssets command) {
     List<String> results = new ArrayList<>();
     for (ImportAssets.Item item : command.getItemsList()) {
@@ -53,7 +57,7 @@ final class ModelImports {
     if (assetsBefore.contains(wanted.getId())) {
       return ENDED;
     }
-    if (item.getUnverified() || model.assets.blobs.tombstone(wanted.getLocation())) {
+    if (item.getUnverified() || model.assets.blobs.condemned.contains(wanted.getLocation())) {
       return skipped("BEING_DELETED");
     }
     Asset.Builder added = wanted.toBuilder();

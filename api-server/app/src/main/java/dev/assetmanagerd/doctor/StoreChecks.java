@@ -64,17 +64,12 @@ final class StoreChecks {
     S3BlobStore store = S3BlobStore.open(options);
     long millis = millisSince(start);
     boolean conditional = store.isConditional();
-    boolean settingAside = store.canSetAside(0, true);
+
     store.close();
     String found =
         "%s: an object was stored, read and deleted, in %d ms"
             .formatted(options.storeName(), millis);
-    if (!settingAside) {
-      return Finding.warning(
-          STORE,
-          found + "; it does not support If-Match for deletions",
-          "scrubbing cannot quarantine damaged blobs; it only replaces those that a node has cached");
-    }
+
     return conditional
         ? rateSpeed(found, millis)
         : Finding.warning(

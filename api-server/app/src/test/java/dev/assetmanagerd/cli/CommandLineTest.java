@@ -202,6 +202,20 @@ class CommandLineTest {
   }
 
   @Test
+  void gcWarnsWhenItTakesAKernelThatTheScheduleKeeps() {
+    upload("k");
+    node.passDays(8);
+
+    assertThat(run("gc", "explain", "k").out())
+        .contains("only for gc --delete-unreferenced", "scheduled collections keep it");
+    assertThat(run("gc", "--delete-unreferenced", "--dry-run").err())
+        .contains("warning: this includes kernels");
+    CliRun ran = run("gc", "--delete-unreferenced");
+    assertThat(ran.out()).contains("deleted 1 assets");
+    assertThat(ran.err()).contains("need them: k");
+  }
+
+  @Test
   void gcSweepDeletesBlobsWithoutAnAsset() throws Exception {
     upload("k");
     String hex = "ab".repeat(32);

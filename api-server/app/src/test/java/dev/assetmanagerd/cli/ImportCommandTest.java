@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
@@ -22,6 +23,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Imports databases of a single-node daemon, both good and hostile, into a real registry and store.
@@ -184,6 +187,69 @@ class ImportCommandTest {
     assertThat(asset("c").get("status").getAsString()).isEqualTo("ASSET_STATUS_AVAILABLE");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void changedFileIsFoundSoonAfterTheImport(boolean importedBefore) throws Exception {
+    wholeDatabase();
+    if (importedBefore) {
+      assertThat(importing("--verify").exitCode()).isZero();
+    }
+    blob("c", "jello");
+    assertThat(importing().exitCode()).isZero();
+
+    node.passDays(1);
+
+    await()
+        .untilAsserted(
+            () ->
+                assertThat(run("asset", "list", "--status=error", "-oname").out())
+                    .isEqualTo("c\n"));
+  }
+
+  @Test
+  void secondImportBringsBackWhatWasCollectedMeanwhile() throws Exception {
+    wholeDatabase();
+    assertThat(importing().exitCode()).isZero();
+    node.passDays(8);
+    assertThat(run("gc", "--delete-unreferenced", "-oname").out()).contains("c\n");
+    await().until(() -> run("gc", "explain", "c").exitCode() == ExitCodes.NOT_FOUND);
+    assertThat(importing().exitCode()).as("without its file").isEqualTo(ExitCodes.CONFLICT);
+
+    blob("c");
+
+    assertThat(importing("--verify").exitCode()).isZero();
+    assertThat(hasAsset("c")).isTrue();
+  }
+
+  @Test
+  void secondImportCountsTheOldDaemonsUseMeanwhile() throws Exception {
+    wholeDatabase();
+    assertThat(importing().exitCode()).isZero();
+    node.passDays(8);
+    try (OldDaemonFile old = new OldDaemonFile(file)) {
+      old.set("c", "last_accessed_at", asset("a").get("lastAccessedAt").getAsLong() + 1);
+    }
+
+    assertThat(importing().exitCode()).isZero();
+
+    assertThat(run("gc", "explain", "c").out()).contains("is not garbage");
+  }
+
+  @Test
+  void importFailsIfAllItsAssetsWereDeleted() throws Exception {
+    wholeDatabase();
+    assertThat(importing().exitCode()).isZero();
+    for (String id : List.of("a", "b", "c")) {
+      assertThat(run("asset", "delete", id, "--force").exitCode()).isZero();
+      await().until(() -> run("gc", "explain", id).exitCode() == ExitCodes.NOT_FOUND);
+    }
+
+    CliRun again = importing();
+
+    assertThat(again.exitCode()).isEqualTo(ExitCodes.CONFLICT);
+    assertThat(again.err()).contains("has none of these assets");
+  }
+
   @Test
   void secondImportAddsOnlyNewRows() throws Exception {
     wholeDatabase();
@@ -214,7 +280,7 @@ class ImportCommandTest {
     assertThat(importing().exitCode()).isZero();
     assertThat(run("asset", "release", "l1").exitCode()).isZero();
     assertThat(run("asset", "delete", "c").exitCode()).isZero();
-    org.awaitility.Awaitility.await().until(() -> !hasAsset("c"));
+    await().until(() -> !hasAsset("c"));
 
     CliRun again = importing();
 

@@ -98,13 +98,13 @@ final class ObservedBlobStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return store.canSetAside(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return store.canSetAside();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
-    return observe("set_aside", () -> store.setAside(wrong, replaceable));
+  public boolean setAside(BlobStat wrong) throws IOException {
+    return observe("set_aside", () -> store.setAside(wrong));
   }
 
   @Override

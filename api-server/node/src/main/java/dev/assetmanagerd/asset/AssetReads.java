@@ -12,6 +12,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.PageToken;
 import dev.assetmanagerd.call.Pages;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.model.AssetCursor;
@@ -149,9 +150,12 @@ public final class AssetReads {
     Asset asset =
         view.asset(id)
             .orElseThrow(
-                () -> ApiErrors.notFound(field + ": there is no asset " + ApiErrors.quoted(id)));
+                () ->
+                    ErrorReason.ASSET_NOT_FOUND.error(
+                        field + ": there is no asset " + ApiErrors.quoted(id)));
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
-      throw ApiErrors.notFound(field + ": asset " + ApiErrors.quoted(id) + " is being deleted");
+      throw ErrorReason.ASSET_NOT_FOUND.error(
+          field + ": asset " + ApiErrors.quoted(id) + " is being deleted");
     }
     return asset;
   }
@@ -164,12 +168,12 @@ public final class AssetReads {
           .newest(vm.get())
           .orElseThrow(
               () ->
-                  ApiErrors.notFound(
+                  ErrorReason.VM_NOT_FOUND.error(
                       field + ": the VM " + ApiErrors.quoted(vm.get()) + " has no snapshot"));
     }
     String id = ChannelRules.isName(reference) ? view.channels().resolve(reference) : reference;
     if (ChannelRules.isName(id)) {
-      throw ApiErrors.notFound(
+      throw ErrorReason.ASSET_NOT_FOUND.error(
           field + ": there is no channel " + ApiErrors.quoted(id) + ", or it has no target yet");
     }
     return id;

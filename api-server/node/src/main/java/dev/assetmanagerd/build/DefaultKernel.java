@@ -3,11 +3,13 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.image.KernelImage;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.model.AssetQuery;
+import dev.assetmanagerd.registry.table.KeptKernels;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import io.grpc.StatusRuntimeException;
@@ -27,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class DefaultKernel {
   /** Id of the asset. */
-  public static final String ASSET_ID = "default-kernel";
+  public static final String ASSET_ID = KeptKernels.DEFAULT_ID;
 
   private static final Logger log = LoggerFactory.getLogger(DefaultKernel.class);
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
@@ -86,7 +88,7 @@ public final class DefaultKernel {
     if (file.isEmpty()) {
       return;
     }
-    if (registry.readLocal(view -> view.blobs().isKept(file.get().location()))) {
+    if (wasDeleted(file.get().location())) {
       log.info("the kernel at {} was deleted; it is not registered again", location);
       return;
     }
@@ -99,6 +101,16 @@ public final class DefaultKernel {
     }
     Asset kernel = registrar.register(asset(image.get()), term);
     log.info("registered the kernel at {} as {}: {}", location, kernel.getId(), image.get());
+  }
+
+  /** Another file at the path of a deleted kernel is a new kernel. */
+  private boolean wasDeleted(String path) throws IOException {
+    if (!registry.<Boolean>readLocal(view -> view.blobs().isKept(path))) {
+      return false;
+    }
+    Optional<String> deleted =
+        registry.readLocal(view -> view.blobs().deletedPaths().checksumAt(path));
+    return deleted.isEmpty() || deleted.get().equals(PathFiles.checksum(blobs, path));
   }
 
   private Optional<KernelImage> image() throws IOException {

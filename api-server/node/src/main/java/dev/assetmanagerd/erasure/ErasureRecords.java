@@ -15,6 +15,8 @@ import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.NoteRows;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.SetAsideName;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -70,6 +72,28 @@ public record ErasureRecords(
     }
   }
 
+  /**
+   * Deletes the quarantined copies of the erased blobs. The registry forgets which VM a deleted
+   * blob belonged to, so this also deletes the copies of all saves that no longer exist.
+   */
+  public void deleteQuarantined(Erasure erasure) throws IOException {
+    Set<String> erased = Set.copyOf(erasure.getLocationsList());
+    for (String file : store.files().list(SetAsideName.DIRECTORY + "/")) {
+      if (SetAsideName.locationOf(file.substring(file.indexOf('/') + 1))
+          .filter(location -> erased.contains(location) || isOfDeletedSave(location))
+          .isPresent()) {
+        store.files().delete(file);
+      }
+    }
+  }
+
+  private boolean isOfDeletedSave(String location) {
+    return Sha256.isUniqueLocation(location)
+        && !registry
+            .readLocal(view -> view.blobs().unreferenced(backend.get(), List.of(location)))
+            .isEmpty();
+  }
+
   /** Repeats each erasure on the side that lacks it. Only the store's owner may call this. */
   public void reconcile(Instant now) throws IOException {
     // In this order, an erasure that happens meanwhile is not mistaken for a lost one.
@@ -77,6 +101,7 @@ public record ErasureRecords(
     Map<String, Erasure> known = known();
     for (Erasure part : Maps.filterKeys(known, file -> !stored.contains(file)).values()) {
       condemn(part.getLocationsList()); // a store from before the erasure has these blobs again
+      deleteQuarantined(part);
       write(part);
     }
     if (registry.<Boolean>readLocal(view -> view.has(Feature.LASTING_ERASURE))) {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -17,7 +18,7 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.packing.Unpacker;
-import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.transfer.InboundStream;
@@ -43,12 +44,18 @@ public final class BlobHeals {
 
   private final RegistryAccess registry;
   private final AssetSettings settings;
+  private final BlobStore store;
   private final TransferModule.Intake intake;
 
   /** The locations whose bytes are arriving. All hosts learn of a loss at the same moment. */
   private final Multiset<String> arriving = ConcurrentHashMultiset.create();
 
-  public BlobHeals(RegistryAccess registry, AssetSettings settings, TransferModule.Intake intake) {
+  public BlobHeals(
+      RegistryAccess registry,
+      AssetSettings settings,
+      BlobStore store,
+      TransferModule.Intake intake) {
+    this.store = store;
     this.registry = registry;
     this.settings = settings;
     this.intake = intake;
@@ -58,7 +65,7 @@ public final class BlobHeals {
     return intake.uploads().start(response, HealCall::new);
   }
 
-  private Asset lost(String id) {
+  private Asset lost(String id) throws IOException {
     Asset asset =
         registry.readLinearizableAndWait(
             registry.deadlineAfterTransfer(), view -> AssetReads.found(view, "asset_id", id));
@@ -66,11 +73,16 @@ public final class BlobHeals {
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
       throw ApiErrors.alreadyExists(about + " has its bytes");
     }
-    if (asset.getBackend() != settings.backend()
-        || asset.getChecksum().isEmpty()
-        || !new Sha256(asset.getChecksum()).isLocation(asset.getLocation())) {
+    if (asset.getBackend() != settings.backend() || asset.getChecksum().isEmpty()) {
       throw ApiErrors.failedPrecondition(
           about + " was not uploaded to this store; restore its file by hand");
+    }
+    if (PathFiles.isPath(asset.getLocation()) && store.stat(asset.getLocation()).isPresent()) {
+      throw ApiErrors.failedPrecondition(
+          about
+              + " has another file at its path "
+              + ApiErrors.quoted(asset.getLocation())
+              + "; move that file away, and run store repair");
     }
     return asset;
   }
@@ -79,7 +91,11 @@ public final class BlobHeals {
     boolean secret =
         sharingBlob(asset).stream()
             .allMatch(other -> other.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
-    intake.publisher().once(intake.publisher().spooled(bytes, secret)).put(asset.getLocation());
+    if (PathFiles.isPath(asset.getLocation())) {
+      PathFiles.restore(store, bytes.path(), asset);
+    } else {
+      intake.publisher().once(intake.publisher().spooled(bytes, secret)).put(asset.getLocation());
+    }
     NoteBlobs.Builder found = NoteBlobs.newBuilder();
     sharingBlob(asset).forEach(other -> found.addFoundAssetIds(other.getId()));
     var unused =

@@ -1,7 +1,8 @@
 package dev.assetmanagerd.garbage;
 
 import java.time.Duration;
-import java.util.function.LongSupplier;
+import java.time.Instant;
+import java.time.InstantSource;
 
 /**
  * Makes a job skip its next few runs after one that has written to the log. Under steady pauses,
@@ -10,24 +11,24 @@ import java.util.function.LongSupplier;
 final class Batching {
   private static final int INTERVALS = 5;
 
-  private final long pauseNanos;
-  private final LongSupplier nanoClock;
-  private long dueNanos;
+  private final Duration pause;
+  private final InstantSource clock;
+  private Instant ranAt = Instant.EPOCH;
 
   /**
    * @param interval between two runs of the job
    */
-  Batching(Duration interval, LongSupplier nanoClock) {
-    this.pauseNanos = interval.toNanos() * INTERVALS;
-    this.nanoClock = nanoClock;
-    this.dueNanos = nanoClock.getAsLong();
+  Batching(Duration interval, InstantSource clock) {
+    this.pause = interval.multipliedBy(INTERVALS);
+    this.clock = clock;
   }
 
+  /** A clock that has stepped back must not stop the job. */
   boolean isDue() {
-    return nanoClock.getAsLong() - dueNanos >= 0;
+    return Duration.between(ranAt, clock.instant()).abs().compareTo(pause) >= 0;
   }
 
   void ran() {
-    dueNanos = nanoClock.getAsLong() + pauseNanos;
+    ranAt = clock.instant();
   }
 }

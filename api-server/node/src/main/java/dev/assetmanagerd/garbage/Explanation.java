@@ -2,6 +2,7 @@ package dev.assetmanagerd.garbage;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.ApiErrors;
@@ -19,6 +20,7 @@ import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.registry.model.Idle;
 import dev.assetmanagerd.registry.model.LeaseQuery;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.KeptKernels;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
@@ -108,6 +110,13 @@ final class Explanation {
               Kind.KIND_COLLECTABLE,
               "nothing holds it, and nobody used it for %s; it is garbage from %s on"
                   .formatted(Spans.text(idle), Spans.text(idleSeconds))));
+    }
+    if (asset.getType() == AssetType.ASSET_TYPE_KERNEL
+        && KeptKernels.ids(view.context().sql()).contains(id)) {
+      response.addReasons(
+          reason(
+              Kind.KIND_KEPT_KERNEL,
+              "scheduled collections keep it, because it is the default kernel or one of the two newest of its architecture"));
     }
     String sharing = sharing(view, asset);
     if (!sharing.isEmpty()) {

@@ -5,6 +5,7 @@ import com.google.common.collect.ListMultimap;
 import com.google.common.collect.Multimaps;
 import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.call.ApiErrors;
@@ -24,7 +25,9 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.Committed;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.table.KeptKernels;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
@@ -34,6 +37,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -56,6 +60,7 @@ final class GarbageCollection {
   private static final Duration SAVE_WINDOW = Duration.ofMinutes(15);
   private static final int LEASES_PER_COMMAND = 1000;
   private static final int ASSETS_PER_COMMAND = 256;
+  private static final int KERNELS_IN_WARNING = 10;
 
   /**
    * A response with less room than this is full. This is more than the largest asset needs, so a
@@ -101,7 +106,7 @@ final class GarbageCollection {
     this.rate = rate;
     this.wakeReaper = wakeReaper;
     this.nanoClock = nanoClock;
-    this.expiries = new Batching(GarbageFeature.REAPER_INTERVAL, nanoClock);
+    this.expiries = new Batching(GarbageFeature.REAPER_INTERVAL, clock);
     // A batch waits for at most about a second of the rate limit.
     this.batch = Math.min(ASSETS_PER_COMMAND, options.rateLimit());
     Meters meters = node.meters();
@@ -137,6 +142,23 @@ final class GarbageCollection {
    * same point.
    */
   GarbageCollectResponse run(CallScope scope, GarbageCollectRequest request) {
+    Set<String> kept = keptKernels();
+    GarbageCollectResponse response = collect(scope, request);
+    List<String> kernels =
+        response.getDeletedAssetsList().stream()
+            .map(Asset::getId)
+            .filter(kept::contains)
+            .limit(KERNELS_IN_WARNING)
+            .toList();
+    if (!kernels.isEmpty()) {
+      scope.warn(
+          "this includes kernels that scheduled collections keep, because new VMs or a rollback need them: "
+              + String.join(", ", kernels));
+    }
+    return response;
+  }
+
+  private GarbageCollectResponse collect(CallScope scope, GarbageCollectRequest request) {
     long idleSeconds = idleSeconds(scope, request);
     Deadline deadline = registry.deadlineForLongWork();
     long term = leader.requireTerm();
@@ -174,8 +196,7 @@ final class GarbageCollection {
     long bytes = 0;
     List<Asset> found = candidates(idleSeconds, null, Integer.MAX_VALUE);
     while (!found.isEmpty() && leader.holds(term)) {
-      DeletionMarked marked =
-          mark(term, found, deletion, command -> command, null).outcome().getDeletionMarked();
+      DeletionMarked marked = markExceptKeptKernels(term, found, deletion);
       assets += marked.getMarkedCount();
       bytes += marked.getBytesFreed();
       found = candidates(idleSeconds, last(found), Integer.MAX_VALUE);
@@ -189,6 +210,31 @@ final class GarbageCollection {
           assets,
           bytes);
     }
+  }
+
+  private DeletionMarked markExceptKeptKernels(
+      long term, List<Asset> found, MarkDeleting deletion) {
+    boolean anyKernel =
+        found.stream().anyMatch(asset -> asset.getType() == AssetType.ASSET_TYPE_KERNEL);
+    Set<String> kept = anyKernel ? keptKernels() : Set.of();
+    List<Asset> garbage = found.stream().filter(asset -> !kept.contains(asset.getId())).toList();
+    if (garbage.isEmpty()) {
+      return DeletionMarked.getDefaultInstance();
+    }
+    boolean recheck =
+        anyKernel && registry.<Boolean>readLocal(view -> view.has(Feature.KEPT_KERNELS));
+    return mark(
+            term,
+            garbage,
+            deletion.toBuilder().setKeepKernels(recheck).build(),
+            command -> command,
+            null)
+        .outcome()
+        .getDeletionMarked();
+  }
+
+  private Set<String> keptKernels() {
+    return registry.readLocal(view -> KeptKernels.ids(view.context().sql()));
   }
 
   private int expireLeases(long term, @Nullable Deadline deadline) {

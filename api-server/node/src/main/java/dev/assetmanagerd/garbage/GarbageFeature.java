@@ -50,13 +50,23 @@ public final class GarbageFeature {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
+    // A short rollback cannot be detected, so the guide has operators turn collection off after
+    // any.
+    ExpiredAssets expired =
+        new ExpiredAssets(
+            node,
+            () ->
+                !options.enabled()
+                    || !notes.reconciler().isCurrent()
+                    || notes.ownership().keepsOrphans());
     this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
     reaper.start(
         new Reaper(
             node,
             backend,
-            blobs,
+            new CheckedDeleter(registry, backend, blobs),
             (term, condemned) -> notes.deletable(condemned),
+            expired,
             RateLimiter.create(options.rateLimit()),
             threads,
             REAPER_INTERVAL,
@@ -65,7 +75,7 @@ public final class GarbageFeature {
         new GarbageCollection(
             node, options, RateLimiter.create(options.rateLimit()), reaper::wake, System::nanoTime);
     PartSweep partSweep = new PartSweep(node, parts, blobs);
-    MissingBlobs missing = new MissingBlobs(registry, backend, blobs, blobs);
+    MissingBlobs missing = new MissingBlobs(registry, backend, blobs);
     OrphanSweep sweep =
         new OrphanSweep(
             node,
@@ -75,6 +85,7 @@ public final class GarbageFeature {
             blobs,
             partSweep,
             new IndexSweep(registry, blobs),
+            expired,
             notes);
     node.serve(
         RecoveryServiceGrpc.bindService(

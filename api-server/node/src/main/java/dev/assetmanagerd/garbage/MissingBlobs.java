@@ -8,8 +8,6 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
-import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.storage.blob.BlobQuarantine;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -33,9 +31,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds assets whose blob is missing or has another size.
  *
- * <p>An asset may also be recorded without its blob because the bytes are damaged. If the store
- * cannot set damaged blobs aside, such a blob is read before its asset is available again. So is
- * the member of a set, whose damage any node may record without moving the blob.
+ * <p>An asset may also be recorded without its blob because the bytes are damaged. So its blob is
+ * read before it is available again.
  *
  * <p>If the store cannot be used, the search ends, because then nothing is known to be missing. If
  * only one blob cannot be checked, it counts as neither present nor missing.
@@ -47,14 +44,8 @@ final class MissingBlobs {
   private final RegistryAccess registry;
   private final Supplier<StorageBackend> backend;
   private final BlobReader reader;
-  private final BlobQuarantine quarantine;
 
-  MissingBlobs(
-      RegistryAccess registry,
-      Supplier<StorageBackend> backend,
-      BlobReader reader,
-      BlobQuarantine quarantine) {
-    this.quarantine = quarantine;
+  MissingBlobs(RegistryAccess registry, Supplier<StorageBackend> backend, BlobReader reader) {
     this.registry = registry;
     this.backend = backend;
     this.reader = reader;
@@ -183,7 +174,7 @@ final class MissingBlobs {
   private Blob recheck(Asset asset, Map<String, Sha256> read, Runnable check)
       throws BlobStoreUnavailableException {
     Blob blob = stat(asset);
-    if (blob != Blob.THERE || !mayBeDamaged(asset)) {
+    if (blob != Blob.THERE || asset.getChecksum().isEmpty()) {
       return blob;
     }
     String location = asset.getLocation();
@@ -200,17 +191,6 @@ final class MissingBlobs {
       }
     }
     return digest.hex().equals(asset.getChecksum()) ? Blob.THERE : Blob.MISSING;
-  }
-
-  private boolean mayBeDamaged(Asset asset) {
-    return !quarantine.canSetAside(asset.getSizeBytes(), false)
-        || registry.<Boolean>readLocal(
-            view ->
-                view.blobs().storedAt(backend.get(), asset.getLocation(), PAGE).stream()
-                    .anyMatch(
-                        other ->
-                            SetRows.isFile(other)
-                                || !view.sets().holders(other.getId(), 1).isEmpty()));
   }
 
   /** Records the result in the registry. */

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.garbage;
 
+import com.google.common.base.Stopwatch;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.RegistryAccess;
@@ -9,10 +10,12 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobLister;
 import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,6 +42,8 @@ final class OrphanBlobs {
   private final BlobLister lister;
   private final Runnable wakeReaper;
   private final FailPoints failPoints;
+  private final Stopwatch uptime = Stopwatch.createStarted();
+  private final Map<String, Duration> firstSeen = new HashMap<>();
 
   OrphanBlobs(
       RegistryAccess registry,
@@ -58,8 +63,11 @@ final class OrphanBlobs {
    *
    * @param orphans sizes by location; not complete if there are too many
    * @param listed number of blobs in the store, of any age
+   * @param unexplained the orphans that were written before this process started, except the
+   *     uploads of VMs. The registry may have had their records, and lost them in a rollback too
+   *     short to detect
    */
-  record Found(Map<String, Long> orphans, long listed) {}
+  record Found(Map<String, Long> orphans, long listed, Set<String> unexplained) {}
 
   /**
    * Looks for orphans.
@@ -67,13 +75,31 @@ final class OrphanBlobs {
    * @param check throws if the sweep must stop
    */
   Found find(Duration minAge, Runnable check) throws IOException {
-    Instant limit = lister.storeTime().minus(minAge);
-    Search search = new Search(limit, check);
+    Instant now = lister.storeTime();
+    Search search = new Search(now.minus(minAge), now.minus(uptime.elapsed()), check);
     try (Stream<BlobStat> blobs = lister.list()) {
       blobs.forEach(search::add);
     }
     search.checkBatch();
-    return new Found(search.orphans, search.listed);
+    return new Found(search.orphans, search.listed, search.unexplained);
+  }
+
+  /**
+   * Returns the orphans that earlier calls have been seeing for this long. A file's own time is not
+   * enough, because a copy can keep the time of its original. For one thread at a time.
+   */
+  Map<String, Long> seenFor(Duration minAge, Map<String, Long> orphans) {
+    Duration now = uptime.elapsed();
+    firstSeen.keySet().retainAll(orphans.keySet());
+    Map<String, Long> due = new LinkedHashMap<>();
+    orphans.forEach(
+        (location, size) -> {
+          if (now.minus(firstSeen.computeIfAbsent(location, any -> now)).compareTo(minAge) >= 0) {
+            due.put(location, size);
+            firstSeen.remove(location);
+          }
+        });
+    return due;
   }
 
   /** Condemns the blobs that are still orphans, and adds them to the report. */
@@ -105,12 +131,15 @@ final class OrphanBlobs {
    */
   private final class Search {
     final Map<String, Long> orphans = new LinkedHashMap<>();
+    final Set<String> unexplained = new HashSet<>();
     private final Instant limit;
+    private final Instant started;
     private final Runnable check;
     private final List<BlobStat> batch = new ArrayList<>();
     private long listed;
 
-    Search(Instant limit, Runnable check) {
+    Search(Instant limit, Instant started, Runnable check) {
+      this.started = started;
       this.limit = limit;
       this.check = check;
     }
@@ -134,8 +163,17 @@ final class OrphanBlobs {
               registry.readLocal(view -> view.blobs().unreferenced(backend.get(), locations)));
       batch.stream()
           .filter(blob -> unreferenced.contains(blob.location()))
-          .forEach(blob -> orphans.put(blob.location(), blob.sizeBytes()));
+          .forEach(this::addOrphan);
       batch.clear();
+    }
+
+    private void addOrphan(BlobStat blob) {
+      orphans.put(blob.location(), blob.sizeBytes());
+      String checksum = Sha256.ofLocation(blob.location()).orElseThrow().hex();
+      if (blob.lastModified().isBefore(started)
+          && !registry.<Boolean>readLocal(view -> view.erasures().isFormer(checksum))) {
+        unexplained.add(blob.location());
+      }
     }
   }
 }

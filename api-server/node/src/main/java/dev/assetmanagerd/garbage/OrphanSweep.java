@@ -4,6 +4,7 @@ import com.google.rpc.Code;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
@@ -46,6 +47,7 @@ final class OrphanSweep {
   private final BlobCleaner cleaner;
   private final PartSweep parts;
   private final IndexSweep indexes;
+  private final ExpiredAssets expired;
   private final StoreOwnership ownership;
   private final Reconciler reconciler;
   private final Counter condemned;
@@ -60,7 +62,9 @@ final class OrphanSweep {
       BlobCleaner cleaner,
       PartSweep parts,
       IndexSweep indexes,
+      ExpiredAssets expired,
       VmNotes records) {
+    this.expired = expired;
     this.ownership = records.ownership();
     this.reconciler = records.reconciler();
     this.indexes = indexes;
@@ -148,7 +152,7 @@ final class OrphanSweep {
       Optional<String> foreign = plan.dryRun() ? Optional.empty() : ownership.look();
       if (foreign.isPresent()) {
         refused.increment();
-        throw ApiErrors.failedPrecondition("nothing was swept: " + foreign.get());
+        throw ErrorReason.STORE_NOT_OWNED.error("nothing was swept: " + foreign.get());
       }
       SweepReport report = new SweepReport();
       lookForMissing(plan, report, check);
@@ -197,6 +201,7 @@ final class OrphanSweep {
     // After the listing, so that a record which arrives meanwhile still protects its blobs.
     found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
     if (plan.dryRun()) {
+      report.orphans(expired.heldBlobs());
       report.orphans(found.orphans());
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
       refuseWithoutAssets(plan, found.orphans().size());
@@ -214,12 +219,29 @@ final class OrphanSweep {
               + " another registry. They were not deleted; to delete them, run gc sweep",
           found.orphans().size(),
           found.listed());
+    } else if (!plan.asked()) {
+      condemnOnSchedule(plan, found, report, check);
     } else {
+      report.orphans(expired.heldBlobs());
+      expired.purgeAll(plan.term(), check);
       orphans.condemn(plan.term(), found.orphans(), report, check);
-      if (plan.asked() && ownership.keepsOrphans() && !leavesYounger(found, check)) {
+      if (ownership.keepsOrphans() && !leavesYounger(found, check)) {
         ownership.keepOrphans(false);
       }
     }
+  }
+
+  private void condemnOnSchedule(
+      Plan plan, OrphanBlobs.Found found, SweepReport report, Runnable check) {
+    int all = found.orphans().size();
+    if (found.orphans().keySet().removeAll(found.unexplained())) {
+      refused.increment();
+      log.warn(
+          "SWEEP REFUSED for {} blobs without a record that were written before this node started."
+              + " They may be from a migration, or uploads that a rollback has lost; if they are garbage, run gc sweep",
+          all - found.orphans().size());
+    }
+    orphans.condemn(plan.term(), orphans.seenFor(plan.minAge(), found.orphans()), report, check);
   }
 
   /** Nobody has seen the blobs that were too young for this sweep, so they stay protected. */

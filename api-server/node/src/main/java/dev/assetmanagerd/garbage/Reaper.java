@@ -14,7 +14,6 @@ import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ForgetBlobs;
 import dev.assetmanagerd.log.v1.PurgeAssets;
-import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.RegistryView;
@@ -71,6 +70,7 @@ final class Reaper implements LeaderJob {
   private final Supplier<StorageBackend> backend;
   private final BlobDeleter blobs;
   private final Permit permit;
+  private final ExpiredAssets expiredAssets;
   private final RateLimiter rate;
   private final Counter blobsDeleted;
   private final Counter deletionsFailed;
@@ -112,6 +112,7 @@ final class Reaper implements LeaderJob {
       Supplier<StorageBackend> backend,
       BlobDeleter blobs,
       Permit permit,
+      ExpiredAssets expiredAssets,
       RateLimiter rate,
       Executor threads,
       Duration interval,
@@ -122,9 +123,10 @@ final class Reaper implements LeaderJob {
     this.backend = backend;
     this.blobs = blobs;
     this.permit = permit;
+    this.expiredAssets = expiredAssets;
     this.rate = rate;
     this.threads = threads;
-    this.purges = new Batching(interval, nanoClock);
+    this.purges = new Batching(interval, node.clock());
     this.nanoClock = nanoClock;
     this.failures = new BlobFailures(interval, nanoClock);
     Meters meters = node.meters();
@@ -156,13 +158,7 @@ final class Reaper implements LeaderJob {
   private boolean runBatch(long term) throws BlobStoreUnavailableException {
     boolean expired =
         purges.isDue() && registry.<Boolean>readLocal(view -> view.deleted().anyExpired());
-    if (expired
-        && !registry
-            .proposeInTerm(
-                term,
-                Command.newBuilder().setPurgeDeleted(PurgeDeleted.newBuilder().setLimit(BATCH)))
-            .getDeletedPurged()
-            .getMore()) {
+    if (expired && !expiredAssets.purgeSome(term)) {
       purges.ran();
     }
     int limit = Math.min(MAX_LOOKED_AT, BATCH + Math.max(waiting, failures.size()));
@@ -280,7 +276,7 @@ final class Reaper implements LeaderJob {
       boolean existed = Await.result(deletion, Await.FOREVER, Await::asIo);
       // Each pause of a VM leaves several blobs, whose lines would drown all others.
       log.atLevel(Sha256.isUniqueLocation(blob.location()) ? Level.DEBUG : Level.INFO)
-          .log("deleted blob {}{}", blob.location(), existed ? "" : " (it was gone already)");
+          .log(existed ? "deleted blob {}" : "nothing to delete at {}", blob.location());
       blobsDeleted.increment();
     } catch (InvalidLocationException e) {
       log.warn("a condemned blob cannot be in this store: {}", e.getMessage());

@@ -5,6 +5,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Fields;
@@ -20,7 +21,9 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.file.SparseChannel;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -28,6 +31,8 @@ import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Records which blobs the store has lost, however many they are. A sweep would take that for the
@@ -40,6 +45,7 @@ record StoreCheck(
     MissingBlobs missing,
     VmNotes vms,
     Executor threads) {
+  private static final Logger log = LoggerFactory.getLogger(StoreCheck.class);
   private static final int PAGE = 512;
   private static final int ASSETS_PER_TASK = 16;
 
@@ -109,6 +115,7 @@ record StoreCheck(
     if (records) {
       for (Asset asset : some) {
         restoreManifest(asset);
+        restoreFromCopy(asset);
       }
     }
     MissingBlobs.Found found = missing.find(some);
@@ -130,6 +137,41 @@ record StoreCheck(
         SpooledFile file = spool.finish();
         store.put(file.path(), set.getLocation(), file.digest(), file.sizeBytes());
       }
+    }
+  }
+
+  /** An upload is stored under its digest, so by itself it does not bring back a file at a path. */
+  private void restoreFromCopy(Asset asset) {
+    String path = asset.getLocation();
+    if (!PathFiles.isPath(path)) {
+      return;
+    }
+    List<String> copies =
+        node.registry()
+            .readLocal(view -> view.blobs().locationsOf(backend.get(), asset.getChecksum()));
+    try {
+      if (copies.size() > 1 && store.stat(path).isEmpty()) {
+        for (String copy : copies) {
+          if (store.has(copy, asset.getSizeBytes()) && restoreIfIntact(copy, asset)) {
+            return;
+          }
+        }
+      }
+    } catch (IOException e) {
+      log.warn("the file {} of asset {} cannot be restored: {}", path, asset.getId(), e.toString());
+    }
+  }
+
+  private boolean restoreIfIntact(String copy, Asset asset) throws IOException {
+    try (Spool spool = Spool.open(store, node.nodeId(), asset.getSizeBytes(), Runnable::run);
+        ReadableByteChannel bytes = store.open(copy, 0)) {
+      SparseChannel.copy(bytes, asset.getSizeBytes(), spool);
+      SpooledFile file = spool.finish();
+      boolean intact = file.digest().hex().equals(asset.getChecksum());
+      if (intact) {
+        PathFiles.restore(store, file.path(), asset);
+      }
+      return intact;
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.importer;
 
 import com.google.protobuf.Message;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
 import dev.assetmanagerd.asset.StoreInUse;
@@ -24,6 +25,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.ImportPreview;
@@ -72,6 +74,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   private final RegistryAccess registry;
   private final ImportedRows rows;
   private final ImportedBlobs blobs;
+  private final ImportCheck check;
   private final Supplier<StoreInUse> store;
   private final Clock clock;
 
@@ -92,13 +95,15 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     this.blobs = new ImportedBlobs(readers, content, assets, statThreads);
     this.store = assets.store();
     this.clock = clock;
+    this.check = new ImportCheck(registry, readers, clock);
   }
 
   @Override
   public void importAssets(
       ImportAssetsRequest request, StreamObserver<ImportAssetsResponse> response) {
     CallScope scope = CallScope.current();
-    Answers.answerOn(threads, "assets", response, () -> importAssets(scope, request));
+    Answers.answerOn(
+        threads, "assets", response, () -> followUp(request, importAssets(scope, request)));
   }
 
   @Override
@@ -129,6 +134,37 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     }
     Outcome outcome = propose(scope, kind(command));
     return assets(outcome.getAssetsImported().getResultsList());
+  }
+
+  /** Has the files checked, and takes over any use of the assets since an earlier import. */
+  private ImportAssetsResponse followUp(
+      ImportAssetsRequest request, ImportAssetsResponse response) {
+    if (request.getDryRun()) {
+      return response;
+    }
+    for (int i : positions(response.getResultsList(), Verdict.VERDICT_IMPORTED)) {
+      Asset old = request.getAssets(i).getAsset();
+      check.add(old.getId(), ImportedBlobs.mustBeRead(old));
+    }
+    TouchAssets.Builder used = TouchAssets.newBuilder();
+    for (int i : positions(response.getResultsList(), Verdict.VERDICT_UNCHANGED)) {
+      Asset old = request.getAssets(i).getAsset();
+      check.add(old.getId(), false); // its file may have been copied again
+      if (registry
+          .readLocal(view -> view.asset(old.getId()))
+          .filter(known -> known.getLastAccessedAt() < old.getLastAccessedAt())
+          .isPresent()) {
+        used.addAssetIds(old.getId());
+      }
+    }
+    if (used.getAssetIdsCount() > 0) {
+      var unused =
+          registry.proposeAndWait(
+              CallScope.ofThisNode(),
+              Command.newBuilder().setTouchAssets(used),
+              registry.deadlineAfterTransfer());
+    }
+    return response;
   }
 
   private static Command.Builder kind(ImportAssets.Builder command) {
@@ -162,6 +198,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     if (before.isPresent()) {
       return leases(before.get().getLeasesImported().getResultsList());
     }
+    check.postpone();
     long nowMillis = clock.millis();
     ImportLeases.Builder command = ImportLeases.newBuilder();
     request.getLeasesList().forEach(old -> command.addItems(rows.lease(old, nowMillis)));
@@ -231,5 +268,6 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   public void close() {
     Threads.stop(threads);
     Threads.stop(statThreads);
+    check.close();
   }
 }

@@ -134,9 +134,7 @@ final class ImportedBlobs {
       return;
     }
     Optional<Sha256> digest = stat.digest();
-    boolean unsure =
-        asset.getChecksum().isEmpty() || asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
-    if (unsure && digest.isEmpty() && !dryRun) {
+    if (mustBeRead(asset) && digest.isEmpty() && !dryRun) {
       try {
         digest = Optional.of(content.digest(asset.getBackend(), reader(asset), stat, deadline));
       } catch (NoSuchFileException e) {
@@ -163,6 +161,10 @@ final class ImportedBlobs {
             .setLocation(stat.location())
             .setSizeBytes(stat.sizeBytes())
             .setChecksum(checksum));
+  }
+
+  static boolean mustBeRead(Asset asset) {
+    return asset.getChecksum().isEmpty() || asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
   }
 
   private String wrongSize(Asset asset, BlobStat stat) {

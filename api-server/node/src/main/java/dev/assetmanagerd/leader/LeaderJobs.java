@@ -39,6 +39,10 @@ public final class LeaderJobs implements LeadershipListener, AutoCloseable {
     return new JobRunner(this, name, schedule);
   }
 
+  synchronized List<JobRunner> started() {
+    return List.copyOf(started);
+  }
+
   synchronized void add(JobRunner runner) {
     started.add(runner);
     if (term != NOT_LEADING) {

@@ -104,7 +104,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     }
     if (taken && target.localFile(location).isPresent()) {
       // A directory would keep any file of the right size.
-      var unused = target.setAside(target.stat(location).orElseThrow(), true);
+      var unused = target.setAside(target.stat(location).orElseThrow());
     }
     target.put(file.path(), location, file.digest(), file.sizeBytes());
   }

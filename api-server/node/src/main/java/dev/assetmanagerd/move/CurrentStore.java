@@ -50,6 +50,12 @@ public final class CurrentStore implements BlobStore, BlobParts {
     }
   }
 
+  @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    storeFor(staged).blobs().putAt(staged, location, digest, sizeBytes);
+  }
+
   /** A part that was staged before the switch stays in the former store, with the earlier ones. */
   @Override
   public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
@@ -142,13 +148,13 @@ public final class CurrentStore implements BlobStore, BlobParts {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return stores.last().blobs().canSetAside(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return stores.last().blobs().canSetAside();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
-    return stores.current().blobs().setAside(wrong, replaceable);
+  public boolean setAside(BlobStat wrong) throws IOException {
+    return stores.current().blobs().setAside(wrong);
   }
 
   @Override

@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.registry.command.ReplacedSaves;
 import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.table.NoteRows;
@@ -177,11 +178,17 @@ final class Reconciliation {
   private Result readAndMerge(String name, List<NoteFiles.Name> stored) throws IOException {
     Optional<VmNote> ours = stateOf(name);
     List<VmNote> states = new ArrayList<>(ours.stream().toList());
+    List<VmNote> records = new ArrayList<>();
     List<NoteFiles.Name> absorbed = new ArrayList<>();
     List<NoteFiles.Name> damaged = new ArrayList<>();
     for (NoteFiles.Name file : Lists.reverse(stored)) {
       Optional<VmNote> record = files.read(file);
-      record.map(this::understood).map(this::unlessErased).ifPresent(states::add);
+      record.ifPresent(records::add);
+      record
+          .map(read -> read.toBuilder().clearReplaced().build())
+          .map(this::understood)
+          .map(this::unlessErased)
+          .ifPresent(states::add);
       (record.isPresent() ? absorbed : damaged).add(file);
     }
     if (states.isEmpty()) {
@@ -194,7 +201,8 @@ final class Reconciliation {
             .reduce((one, other) -> RecordMerge.merge(one, other, takingBack))
             .orElseThrow();
     boolean advanced = !ours.equals(Optional.of(newest));
-    VmNote merged = released(withFallbacks(newest, states), ours);
+    VmNote merged =
+        released(saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
       commit(
@@ -370,7 +378,8 @@ final class Reconciliation {
         && merged.absorbed().stream()
             .map(NoteFiles.Name::version)
             .noneMatch(current.get()::equals)) {
-      Optional<VmNote> state = stateOf(merged.name());
+      Optional<VmNote> state =
+          registry.readLocal(view -> new ReplacedSaves(view.context()).recordOf(merged.name()));
       if (state.isPresent()) {
         files.put(state.get());
       }

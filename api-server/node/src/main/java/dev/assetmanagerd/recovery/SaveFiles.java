@@ -13,13 +13,17 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
@@ -87,6 +91,28 @@ final class SaveFiles {
       check(save.getAssetBuilder(), intact.containsAll(save.getMembersList()));
     }
     return checked.build();
+  }
+
+  /** If all saves of a VM are damaged, adds the newest replaced save that the store still has. */
+  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records) throws IOException {
+    if (state.getSavesCount() == 0
+        || checked(state).getSavesList().stream().anyMatch(SaveFiles::isIntact)) {
+      return state;
+    }
+    String uid = VmRows.uid(state.getName(), state.getRecord());
+    for (VmNote record : records) {
+      if (VmRows.uid(record.getName(), record.getRecord()).equals(uid)) {
+        VmNote replaced = checked(record.getReplaced());
+        Optional<DeletedRecord> newest =
+            replaced.getSavesList().stream()
+                .filter(SaveFiles::isIntact)
+                .max(Comparator.comparingLong(save -> save.getSnapshot().getNumber()));
+        if (newest.isPresent()) {
+          return RecordMerge.withSaves(state, replaced, newest.get()::equals);
+        }
+      }
+    }
+    return state;
   }
 
   /** Also sets the backend, because the store may be a copy of another kind. */

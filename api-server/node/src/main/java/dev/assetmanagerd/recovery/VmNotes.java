@@ -9,6 +9,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.Schedule;
@@ -16,7 +17,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ConfirmNotes;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.model.VmText;
-import dev.assetmanagerd.registry.command.AssetRecords;
+import dev.assetmanagerd.registry.command.ReplacedSaves;
 import dev.assetmanagerd.registry.command.RevocationHandler;
 import dev.assetmanagerd.registry.model.Ancestry;
 import dev.assetmanagerd.registry.model.BlobRef;
@@ -132,7 +133,7 @@ public final class VmNotes implements LeaderJob {
         .readLinearizableAndWait(registry.deadline(), view -> view.snapshots().vms().live(name))
         .filter(vm -> vm.getDiverged() && !vm.hasOwner())
         .isPresent()) {
-      throw ApiErrors.failedPrecondition(VmText.diverged(name));
+      throw ErrorReason.VM_DIVERGED.error(VmText.diverged(name));
     }
   }
 
@@ -170,7 +171,7 @@ public final class VmNotes implements LeaderJob {
               }
               if (moving) {
                 registry
-                    .readLocal(view -> new AssetRecords(view.context()).noteOf(name))
+                    .readLocal(view -> new ReplacedSaves(view.context()).recordOf(name))
                     .ifPresent(toNextStore);
               }
               return name;
@@ -191,7 +192,7 @@ public final class VmNotes implements LeaderJob {
             view.notes()
                 .state(name)
                 .filter(state -> state.noted() < state.sequence())
-                .flatMap(any -> new AssetRecords(view.context()).noteOf(name)));
+                .flatMap(any -> new ReplacedSaves(view.context()).recordOf(name)));
   }
 
   /** Returns when the store has the present list. */

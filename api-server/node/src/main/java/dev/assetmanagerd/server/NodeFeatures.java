@@ -182,7 +182,8 @@ record NodeFeatures(
         node, ownership, resources.security().access().revoked(), copies.cache(), agents::wake);
     var suspects = new SuspectBlobs(node, assets, blobs);
     forAssets.assets().files().onSuspect(suspects::add);
-    var heals = new BlobHeals(node.registry(), assets, forAssets.assets().transfers().intake());
+    var heals =
+        new BlobHeals(node.registry(), assets, blobs, forAssets.assets().transfers().intake());
     node.serve(
         AgentServiceGrpc.bindService(
             new AgentService(

@@ -421,7 +421,7 @@ public final class BlobPublisher {
         }
       }
       log.error("the blob {} is damaged; an upload replaces it", location);
-      var unused = writer.setAside(stored, true);
+      var unused = writer.setAside(stored);
     } catch (NoSuchFileException e) {
       // The bytes are new.
     }

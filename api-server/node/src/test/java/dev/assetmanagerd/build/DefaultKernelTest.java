@@ -113,7 +113,7 @@ class DefaultKernelTest {
   }
 
   @Test
-  void deletedKernelStaysDeleted() throws IOException {
+  void deletedKernelStaysDeletedUntilItsPathHasAnotherFile() throws IOException {
     plantKernel();
     kernel.leader.onLeaderReady(1);
     await().until(() -> registered().isPresent());
@@ -131,6 +131,10 @@ class DefaultKernelTest {
     kernel.leader.onLeaderReady(1);
 
     await().during(Duration.ofMillis(500)).until(() -> registered().isEmpty());
+
+    Files.write(directory.resolve("blobs").resolve("vmlinux"), KernelImageTest.elf(62, 60_000));
+    kernel.leader.onLeaderReady(1);
+    await().until(() -> registered().isPresent());
   }
 
   @Test

@@ -114,6 +114,14 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
       builder.getReserveBlobBuilder().setReservationId("reservation-" + nextId++);
       return builder.build();
     }
+    if (command.hasReserveUniqueBlobs()) {
+      Command.Builder builder = command.toBuilder();
+      builder
+          .getReserveUniqueBlobsBuilder()
+          .getBlobsBuilderList()
+          .forEach(blob -> blob.setReservationId("reservation-" + nextId++));
+      return builder.build();
+    }
     if (command.hasOpenUpload()) {
       Command.Builder builder = command.toBuilder();
       builder.getOpenUploadBuilder().setUploadId("%026d".formatted(nextId++));
@@ -191,6 +199,11 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
     wallMillis += time.toMillis();
     readingMillis += time.toMillis();
     tick();
+  }
+
+  /** Moves only the wall time. */
+  public synchronized void stepWallClock(Duration step) {
+    wallMillis += step.toMillis();
   }
 
   public synchronized long wallMillis() {

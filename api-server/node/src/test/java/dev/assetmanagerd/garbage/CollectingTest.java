@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -69,15 +69,15 @@ class CollectingTest {
   @Test
   void leaderCollectsOnSchedule() {
     restart(Map.of("GC_INTERVAL", "200ms"));
-    service.upload(kernel("old").setId("old"), bytes(10, 1));
-    service.upload(kernel("leased").setId("leased"), bytes(10, 2));
-    service.upload(kernel("expired").setId("expired"), bytes(10, 3));
+    service.upload(rootfs("old").setId("old"), bytes(10, 1));
+    service.upload(rootfs("leased").setId("leased"), bytes(10, 2));
+    service.upload(rootfs("expired").setId("expired"), bytes(10, 3));
     acquire("leased", 0);
     acquire("expired", 60);
     service.registry.pass(Duration.ofMinutes(2));
     await("the end of the lease, which is use").until(() -> references("expired") == 0);
     service.registry.pass(Duration.ofDays(8));
-    service.upload(kernel("young").setId("young"), bytes(10, 4));
+    service.upload(rootfs("young").setId("young"), bytes(10, 4));
 
     await().untilAsserted(() -> assertThat(ids()).containsExactlyInAnyOrder("leased", "young"));
     assertThat(service.filesInStore()).hasSize(2);
@@ -147,10 +147,10 @@ class CollectingTest {
   @Test
   void scheduleRunsOnlyOnTheLeader() {
     restart(Map.of("GC_INTERVAL", "100ms"));
-    service.upload(kernel("old").setId("old"), bytes(10, 1));
+    service.upload(rootfs("old").setId("old"), bytes(10, 1));
     service.module.leadershipListener().onLeadershipLost();
     service.registry.pass(Duration.ofDays(8));
-    service.upload(kernel("young").setId("young"), bytes(10, 4));
+    service.upload(rootfs("young").setId("young"), bytes(10, 4));
 
     await().during(Duration.ofMillis(500)).until(() -> ids().size() == 2);
     service.lead(2);
@@ -282,7 +282,7 @@ class CollectingTest {
   }
 
   private Asset old(String id) {
-    Asset asset = service.upload(kernel(id).setId(id), bytes(10, 1));
+    Asset asset = service.upload(rootfs(id).setId(id), bytes(10, 1));
     service.registry.pass(Duration.ofDays(8));
     return asset;
   }

@@ -83,6 +83,13 @@ public final class DamagedStore implements BlobStore {
   }
 
   @Override
+  public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
+      throws IOException {
+    use();
+    store.putAt(staged, location, digest, sizeBytes);
+  }
+
+  @Override
   public Path stagingDirectory() {
     return store.stagingDirectory();
   }
@@ -94,15 +101,15 @@ public final class DamagedStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return store.canSetAside(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return store.canSetAside();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
+  public boolean setAside(BlobStat wrong) throws IOException {
     use();
     beforeSetAside.run();
-    boolean done = store.setAside(wrong, replaceable);
+    boolean done = store.setAside(wrong);
     if (losingAnswers) {
       throw new BlobStoreUnavailableException("S3 bucket", "no answer", null);
     }

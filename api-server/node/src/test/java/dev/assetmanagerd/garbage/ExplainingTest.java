@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
 import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -48,7 +48,7 @@ class ExplainingTest {
 
   @Test
   void idleAssetWithoutLeasesIsCollectable() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     service.registry.pass(Duration.ofDays(9));
 
     ExplainAssetResponse response = explain("k");
@@ -62,7 +62,7 @@ class ExplainingTest {
 
   @Test
   void recentlyUsedAssetNamesTheTimeWhenItBecomesGarbage() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     service.registry.pass(Duration.ofHours(25));
 
     ExplainAssetResponse response = explain("k");
@@ -81,7 +81,7 @@ class ExplainingTest {
 
   @Test
   void deletionInAnotherStoreWaitsForALeaderWithThatStore() {
-    Asset here = service.upload(kernel("k").setId("k"), bytes(10, 1));
+    Asset here = service.upload(rootfs("k").setId("k"), bytes(10, 1));
     Asset there =
         here.toBuilder().setId("s3").setBackend(StorageBackend.STORAGE_BACKEND_S3).build();
     propose(Command.newBuilder().setRegisterAsset(RegisterAsset.newBuilder().setAsset(there)));
@@ -109,7 +109,7 @@ class ExplainingTest {
 
   @Test
   void callerCanChooseTheAge() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     service.registry.pass(Duration.ofSeconds(90));
 
     assertThat(explain("k", 90).getCollectable()).isTrue();
@@ -118,7 +118,7 @@ class ExplainingTest {
 
   @Test
   void leasesAreCountedWithTheEndOfTheLast() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     acquire("k", 600);
     acquire("k", 7500);
     service.registry.pass(Duration.ofMinutes(5));
@@ -136,7 +136,7 @@ class ExplainingTest {
 
   @Test
   void expiredLeaseCountsAsUse() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     acquire("k", 600);
     service.registry.pass(Duration.ofDays(8));
 
@@ -152,8 +152,8 @@ class ExplainingTest {
 
   @Test
   void allReasonsAreListed() {
-    Asset asset = service.upload(kernel("k").setId("k"), bytes(10, 1));
-    service.upload(kernel("other").setId("other"), bytes(10, 1));
+    Asset asset = service.upload(rootfs("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("other").setId("other"), bytes(10, 1));
     acquire("k", 0);
 
     ExplainAssetResponse response = explain("k");
@@ -167,9 +167,9 @@ class ExplainingTest {
   @Test
   void assetBeingDeletedExplainsTheNextStep() {
     service.module.leadershipListener().onLeadershipLost();
-    service.upload(kernel("alone").setId("alone"), bytes(10, 1));
-    service.upload(kernel("shared").setId("shared"), bytes(10, 2));
-    service.upload(kernel("other").setId("other"), bytes(10, 2));
+    service.upload(rootfs("alone").setId("alone"), bytes(10, 1));
+    service.upload(rootfs("shared").setId("shared"), bytes(10, 2));
+    service.upload(rootfs("other").setId("other"), bytes(10, 2));
     delete("alone");
     delete("shared");
 
@@ -182,7 +182,7 @@ class ExplainingTest {
 
   @Test
   void explainingDoesNotUpdateTheAccessTime() {
-    service.upload(kernel("k").setId("k"), bytes(10, 1));
+    service.upload(rootfs("k").setId("k"), bytes(10, 1));
     service.registry.pass(Duration.ofDays(8));
 
     explain("k");

@@ -92,6 +92,7 @@ class ReaperTest {
             () -> StorageBackend.STORAGE_BACKEND_LOCAL,
             deleter,
             (term, condemned) -> condemned,
+            new ExpiredAssets(context.node, () -> false),
             rate,
             Runnable::run,
             interval,

@@ -9,8 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.RegisterAssetRequest;
+import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
@@ -19,11 +18,13 @@ import dev.assetmanagerd.garbage.v1.SweepOrphansResponse.OrphanBlob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -38,6 +39,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SweepingTest {
   private static final SweepOrphansRequest SWEEP = SweepOrphansRequest.getDefaultInstance();
@@ -139,7 +142,7 @@ class SweepingTest {
   @Test
   void blobRegisteredDuringTheSweepIsKept() {
     String blob = plant(2, "", Duration.ofDays(2));
-    store.afterListing(() -> register("late", blob));
+    store.afterListing(() -> service.register("late", blob));
 
     SweepOrphansResponse response = sweep(SWEEP);
 
@@ -256,9 +259,6 @@ class SweepingTest {
     await().until(() -> service.module.metric("assetmanager_sweeps_refused") > 2);
     // The store writes test files while it is being opened.
     await().untilAsserted(() -> assertThat(service.filesInStore()).containsExactly(orphan));
-
-    upload(1);
-    await().untilAsserted(() -> assertThat(service.filesInStore()).hasSize(1));
   }
 
   private @Nullable SweepOrphansResponse sweepOrNull() {
@@ -273,13 +273,52 @@ class SweepingTest {
   }
 
   @Test
-  void leaderSweepsOnSchedule() {
+  void scheduledSweepDeletesOnlyOrphansThatWereWrittenWhileTheNodeRan() {
     service.close();
-    start(Map.of("GC_SWEEP_INTERVAL", "200ms"));
+    String lostByRollback = plant(98, "", Duration.ofMinutes(1));
+    start(Map.of("GC_SWEEP_INTERVAL", "200ms", "GC_ORPHAN_AGE", "1s"));
     upload(3);
-    plant(99, "", Duration.ofDays(2));
+    String copiedWithItsTime = plant(97, "", Duration.ofDays(10));
+    String abandoned = plant(99, "", Duration.ZERO);
 
-    await().untilAsserted(() -> assertThat(service.filesInStore()).hasSize(3));
+    await().untilAsserted(() -> assertThat(service.filesInStore()).doesNotContain(abandoned));
+    service.module.runLeaderJobs();
+
+    assertThat(service.filesInStore()).contains(lostByRollback, copiedWithItsTime);
+    assertThat(service.module.metric("assetmanager_sweeps_refused")).isPositive();
+  }
+
+  /** Undeleting leaves no trace in the store, so any restart may be a rollback to before it. */
+  @ParameterizedTest
+  @CsvSource({"false, false, true", "true, true, true", "true, false, false"})
+  void deletionFromBeforeAPossibleRollbackWaitsForARequestedSweep(
+      boolean collecting, boolean detected, boolean held) throws IOException {
+    service.close();
+    start(Map.of("UNDELETE_WINDOW", "1h"));
+    List<Asset> assets = upload(3);
+    service.registry.stepWallClock(Duration.ofMinutes(-1)); // each start resets the clock
+    service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("k0").build());
+    service.close();
+    if (detected) {
+      StoreFiles files = service.blobs.files();
+      files.put(files.list(".notes/position/").get(0), "1000".getBytes(StandardCharsets.UTF_8));
+    }
+    start(Map.of("UNDELETE_WINDOW", "1h", "GC_ENABLED", "" + collecting));
+    service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("k1").build());
+
+    service.registry.pass(Duration.ofHours(2));
+    service.module.runLeaderJobs();
+
+    List<String> waiting = held ? List.of(assets.get(0).getLocation()) : List.of();
+    assertThat(service.filesInStore())
+        .filteredOn(file -> !file.startsWith(".") && !file.equals(assets.get(2).getLocation()))
+        .isEqualTo(waiting);
+    assertThat(sweep(DRY_RUN).getOrphanBlobsList())
+        .extracting(OrphanBlob::getLocation)
+        .isEqualTo(waiting);
+    sweep(SWEEP);
+    service.module.runLeaderJobs();
+    assertThat(service.filesInStore()).doesNotContain(assets.get(0).getLocation());
   }
 
   @Test
@@ -358,19 +397,6 @@ class SweepingTest {
       assets.add(service.upload(kernel("k" + i).setId("k" + i), bytes(10, i)));
     }
     return assets;
-  }
-
-  private void register(String id, String location) {
-    var unused =
-        service
-            .stub()
-            .registerAsset(
-                RegisterAssetRequest.newBuilder()
-                    .setId(id)
-                    .setName(id)
-                    .setType(AssetType.ASSET_TYPE_KERNEL)
-                    .setLocation(location)
-                    .build());
   }
 
   private List<AssetStatus> statuses(String... ids) {

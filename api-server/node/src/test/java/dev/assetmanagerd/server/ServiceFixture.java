@@ -11,6 +11,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.AssetManagerServiceBlockingStub;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
@@ -457,6 +458,19 @@ public final class ServiceFixture implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Registers a file that is in the store. */
+  public Asset register(String id, String location) {
+    return stub()
+        .registerAsset(
+            RegisterAssetRequest.newBuilder()
+                .setId(id)
+                .setName(id)
+                .setType(AssetType.ASSET_TYPE_KERNEL)
+                .setLocation(location)
+                .build())
+        .getAsset();
   }
 
   public void assertNothingLeft() {

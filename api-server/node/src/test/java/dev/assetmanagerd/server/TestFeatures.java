@@ -4,6 +4,7 @@ import dev.assetmanagerd.asset.AccessTracker;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.prepare.PrepareCounters;
+import dev.assetmanagerd.leader.JobSteps;
 import dev.assetmanagerd.raft.LeadershipListener;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.ServerServiceDefinition;
@@ -27,6 +28,10 @@ public final class TestFeatures implements AutoCloseable {
 
   public LeadershipListener leadershipListener() {
     return context.leader;
+  }
+
+  public void runLeaderJobs() {
+    JobSteps.runAll(context.leader);
   }
 
   /** See {@link TestContext#metric}. */

@@ -26,15 +26,19 @@ import dev.assetmanagerd.registry.table.AssetUse;
 import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.DeletedPaths;
 import dev.assetmanagerd.registry.table.DeletedRows;
 import dev.assetmanagerd.registry.table.ErasureRows;
+import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.KeptBlobs;
+import dev.assetmanagerd.registry.table.KeptKernels;
 import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.Tally;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The two steps of deleting. */
@@ -60,7 +64,7 @@ final class DeletionHandler {
                       .onSuccess((command, outcome) -> event(outcome.getDeletionMarked())),
                   DeletionHandler::mark),
               command(PurgeAssets.class, Feature.BASE, Audit.noIds(), DeletionHandler::purge)),
-          List.of());
+          List.of(DeletedPaths.TABLE));
 
   private final Sql sql;
   private final BlobRows blobs;
@@ -98,7 +102,12 @@ final class DeletionHandler {
     }
     DeletionMarked.Builder marked =
         DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
+    Set<String> kernels = command.getKeepKernels() ? KeptKernels.ids(sql) : Set.of();
     for (String id : command.getAssetIdsList()) {
+      if (kernels.contains(id)) {
+        marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
+        continue;
+      }
       // Whoever names a member means it. A collection takes whatever is idle.
       boolean collected = command.getReason() == MarkDeleting.Reason.REASON_GARBAGE;
       mark(id, collected ? sparingDeletedSets(id, command, time) : command, time, marked);
@@ -187,6 +196,12 @@ final class DeletionHandler {
         AssetStatus.ASSET_STATUS_DELETING_VALUE,
         asset.getSizeBytes());
     quotas.gone(asset, time);
+    new DeletedPaths(sql, time.formatLevel()).add(asset);
+    if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
+        && time.has(Feature.REPEATED_IMPORTS)) {
+      // It may have been idle only because the hosts were still using the old daemon.
+      new ImportRows(sql).forgetAsset(id);
+    }
     boolean freed =
         command.getUndeleteMillis() > 0
             ? setAside(asset.build(), command, time) && marked.getKept()

@@ -33,9 +33,9 @@ import org.jspecify.annotations.Nullable;
 final class ImportHandler {
 
   /**
-   * The record of imported items keeps later imports from bringing back deleted ones. Rows are
-   * never deleted, because the old database may be imported again at any time. Kind 1 is an asset,
-   * kind 2 a lease.
+   * The record of imported items keeps later imports from bringing back deleted ones. Only a
+   * garbage collection deletes rows, because the old database may be imported again at any time.
+   * Kind 1 is an asset, kind 2 a lease.
    */
   private static final List<Table> TABLES =
       List.of(

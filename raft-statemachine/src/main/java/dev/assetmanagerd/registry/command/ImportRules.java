@@ -61,9 +61,12 @@ final class ImportRules {
           Reason.REASON_BEING_DELETED,
           "the cluster has deleted the asset of this id during the import");
     }
-    // This includes deleted blobs. The blob may have been deleted after the import tool had found
-    // it.
-    if (blobs.tombstone(asset.getBackendValue(), asset.getLocation(), clockMillis)) {
+    // A deleted file may have been copied into the store again. In case it was deleted after the
+    // node had
+    // found it, the node checks it once more after the import.
+    if (Feature.REPEATED_IMPORTS.isIn(formatLevel)
+        ? blobs.condemned(asset.getBackendValue(), asset.getLocation())
+        : blobs.tombstone(asset.getBackendValue(), asset.getLocation(), clockMillis)) {
       return skipped(
           Reason.REASON_BEING_DELETED,
           "the cluster is deleting, or has deleted within 30 days, what was at \""

@@ -75,7 +75,15 @@ public enum Feature {
   /** An erasure still applies after a recovery. */
   LASTING_ERASURE(9),
   /** A packed file can consist of several layers. */
-  LAYERS(9);
+  LAYERS(9),
+  /** A scheduled collection checks again that it keeps the kernels that new VMs need. */
+  KEPT_KERNELS(10),
+  /** A file that was registered by path is deleted only if it still has its asset's content. */
+  DELETED_PATHS(10),
+  /** An import brings back the assets that were collected as garbage since an earlier import. */
+  REPEATED_IMPORTS(10),
+  /** A recovery record also describes some replaced saves. */
+  REPLACED_SAVES(10);
 
   private final int level;
 

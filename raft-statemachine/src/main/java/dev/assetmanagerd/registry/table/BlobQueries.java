@@ -188,6 +188,25 @@ public final class BlobQueries {
         sql.integer(LIVE_REFERENCES, location, number, BlobRows.sibling(number)));
   }
 
+  public DeletedPaths deletedPaths() {
+    return new DeletedPaths(sql, formatLevel);
+  }
+
+  /** The locations of assets with this content, and the paths that are kept for deleted ones. */
+  public List<String> locationsOf(StorageBackend backend, String checksum) {
+    int number = backend.getNumber();
+    List<String> live =
+        sql.list(
+            "SELECT DISTINCT location FROM assets WHERE checksum = ? AND +backend IN (?, ?) AND +status <> 3",
+            row -> row.text(1),
+            checksum,
+            number,
+            BlobRows.sibling(number));
+    return Stream.concat(
+            live.stream(), deletedPaths().withChecksum(checksum).stream().filter(this::isKept))
+        .toList();
+  }
+
   /** Whether any store keeps this location for a deleted asset or a backup. */
   public boolean isKept(String location) {
     return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)

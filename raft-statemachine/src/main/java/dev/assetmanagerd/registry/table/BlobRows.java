@@ -178,6 +178,7 @@ public final class BlobRows {
             .orElse(time.after(GONE_MILLIS));
     sql.updateOne(GONE, forgetAt, location, backend);
     new ErasureRows(sql, time).gone(location);
+    new DeletedPaths(sql, time.formatLevel()).remove(location);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.
     sql.update(FORGET, time.clockMillis(), 2);

@@ -14,6 +14,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records the assets that can be undeleted. Below their format level, it finds none.
@@ -139,6 +140,27 @@ public final class DeletedRows {
     return firstEnd().filter(end -> end <= clockMillis).isPresent();
   }
 
+  /** Expired deletions in the order of their expiry, from the start or after the given one. */
+  public List<Deletion> expired(@Nullable Deletion after, int limit) {
+    return exist
+        ? sql.list(
+            SELECT
+                + " WHERE (expires_at, number) > (?, ?) AND expires_at <= ? ORDER BY expires_at, number LIMIT ?",
+            DeletedRows::fromRow,
+            after == null ? -1 : after.expiresAt(),
+            after == null ? 0 : after.number(),
+            clockMillis,
+            limit)
+        : List.of();
+  }
+
+  /** The deletion that happened first. */
+  public Optional<Deletion> oldest() {
+    return exist
+        ? sql.first(SELECT + " ORDER BY number LIMIT 1", DeletedRows::fromRow)
+        : Optional.empty();
+  }
+
   /** When the first deleted asset expires. */
   public Optional<Long> firstEnd() {
     return exist ? sql.first(FIRST_END, row -> row.integer(1)) : Optional.empty();
@@ -186,6 +208,22 @@ public final class DeletedRows {
 
   public List<Deletion> ofId(String id, long limit) {
     return sql.list(OF_ID, DeletedRows::fromRow, id, limit);
+  }
+
+  /** The numbers of the deleted sets that were saves of a VM, the latest first. */
+  public List<Long> numbersOfSaves(String vm, int limit) {
+    return sql.list(
+        "SELECT number FROM former_blobs CROSS JOIN deleted_assets AS d USING (location) WHERE vm = ?"
+            + " AND EXISTS (SELECT 1 FROM deleted_members WHERE number = d.number) ORDER BY +number DESC LIMIT ?",
+        row -> row.integer(1),
+        vm,
+        limit);
+  }
+
+  public DeletedRecord record(long number) {
+    return sql.first(SELECT + " WHERE number = ?", DeletedRows::fromRow, number)
+        .orElseThrow()
+        .record();
   }
 
   public List<Deletion> at(String location) {

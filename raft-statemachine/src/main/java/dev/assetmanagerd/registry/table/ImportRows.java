@@ -25,4 +25,9 @@ public final class ImportRows {
   public void remember(int kind, String id) {
     sql.update(REMEMBER, kind, id);
   }
+
+  /** Lets a later import bring the asset back. */
+  public void forgetAsset(String id) {
+    sql.update("DELETE FROM imported WHERE kind = ? AND id = ?", ASSET, id);
+  }
 }

@@ -11,12 +11,10 @@ public interface BlobQuarantine {
   int MAX_SET_ASIDE = 8;
 
   /**
-   * Returns whether {@link #setAside} works for a blob of this size. If not, damaged bytes stay in
-   * place until the right ones are {@linkplain BlobWriter#put put} over them.
-   *
-   * @param replaceable see {@link #setAside}
+   * Returns whether {@link #setAside} works in this store. If not, damaged bytes stay in place
+   * until the right ones are {@linkplain BlobWriter#put put} over them.
    */
-  boolean canSetAside(long sizeBytes, boolean replaceable);
+  boolean canSetAside();
 
   /**
    * Moves a damaged blob to a place that no location leads to, for people to look at. When this
@@ -25,13 +23,8 @@ public interface BlobQuarantine {
    *
    * @param wrong what {@link BlobReader#stat} returned before the damage was found; a blob that has
    *     changed since is left alone
-   * @param replaceable whether the right bytes are available elsewhere. If not, nothing is removed
-   *     without keeping a copy
    * @return false if nothing was moved, because the blob is gone or has changed
    * @throws InvalidLocationException if the location is not valid in this store
-   * @throws IOException also if the store cannot make sure that it removes this blob and not a
-   *     newer one
-   * @throws BlobTooLargeException if the store cannot keep a copy and the blob is not replaceable
    */
-  boolean setAside(BlobStat wrong, boolean replaceable) throws IOException;
+  boolean setAside(BlobStat wrong) throws IOException;
 }

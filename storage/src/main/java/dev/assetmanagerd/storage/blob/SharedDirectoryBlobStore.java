@@ -270,12 +270,12 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
+  public boolean canSetAside() {
     return true;
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
+  public boolean setAside(BlobStat wrong) throws IOException {
     Optional<Found> file = findFile(LocationSyntax.relative(wrong.location(), rootSpellings));
     return file.isPresent() && quarantine.take(file.get().path(), wrong, staging.now());
   }

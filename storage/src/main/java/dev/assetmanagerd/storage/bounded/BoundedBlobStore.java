@@ -131,14 +131,14 @@ public final class BoundedBlobStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return store.canSetAside(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return store.canSetAside();
   }
 
   /** Like {@link #delete}, blocks the location until it has ended. */
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
-    return removing("set a blob aside", wrong.location(), () -> store.setAside(wrong, replaceable));
+  public boolean setAside(BlobStat wrong) throws IOException {
+    return removing("set a blob aside", wrong.location(), () -> store.setAside(wrong));
   }
 
   private boolean removing(String what, String location, IoCall<Boolean> call) throws IOException {

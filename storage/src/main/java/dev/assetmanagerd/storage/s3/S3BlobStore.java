@@ -51,7 +51,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   private final StagingArea staging;
   private final S3Probe.Findings findings;
   private final boolean attesting;
-  private final S3Quarantine quarantine;
+
   private final S3BlobParts parts;
   private final S3DirectUploads direct;
 
@@ -61,16 +61,14 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
       S3Objects objects,
       S3Keys keys,
       StagingArea staging,
-      S3Probe.Findings findings,
-      long maxCopiedBytes) {
+      S3Probe.Findings findings) {
     this.resources = resources;
     this.calls = calls;
     this.objects = objects;
     this.keys = keys;
     this.staging = staging;
     this.findings = findings;
-    this.quarantine =
-        new S3Quarantine(calls, objects, keys, findings.deletingVersions(), maxCopiedBytes);
+
     // A store that only checks MD5 may keep any SHA-256 that a client claims.
     this.attesting =
         findings.checking() && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED;
@@ -90,12 +88,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
    * @throws BlobStoreUnavailableException if the bucket or the directory cannot be used
    */
   public static S3BlobStore open(S3Options options) throws BlobStoreUnavailableException {
-    return open(options, S3Quarantine.MAX_COPIED_BYTES);
-  }
 
-  /** Opens the store with another limit for copies inside the store. */
-  static S3BlobStore open(S3Options options, long maxCopiedBytes)
-      throws BlobStoreUnavailableException {
     StagingArea staging = openSpool(options);
     S3Resources resources = S3Resources.open(options);
     try {
@@ -106,8 +99,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
                 S3Objects objects = new S3Objects(calls);
                 S3Probe.Findings findings = new S3Probe(calls, objects, keys).run();
                 resources.retries().reset(); // the probe sends requests that must fail
-                return new S3BlobStore(
-                    resources, calls, objects, keys, staging, findings, maxCopiedBytes);
+                return new S3BlobStore(resources, calls, objects, keys, staging, findings);
               });
     } catch (BlobStoreUnavailableException e) {
       resources.close();
@@ -133,8 +125,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         new S3Objects(calls),
         new S3Keys(options.bucket(), options.prefix()),
         StagingArea.at(options.spoolDirectory(), options.nodeId()),
-        new S3Probe.Findings(false, false, false, options.checksums(), List.of()),
-        S3Quarantine.MAX_COPIED_BYTES);
+        new S3Probe.Findings(false, false, options.checksums(), List.of()));
   }
 
   /** Returns the parts of uploads, which are kept in the same bucket. */
@@ -268,15 +259,18 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     return head.isPresent();
   }
 
-  /** An object that is too large for one copy request cannot be kept. */
+  /**
+   * S3 cannot rename, and a deletion could hit an object that an upload has just repaired. If-Match
+   * does not prevent that, because a damaged object keeps the ETag of the right bytes.
+   */
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return quarantine.canTake(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return false;
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
-    return quarantine.take(keys.location(wrong.location()), wrong, replaceable);
+  public boolean setAside(BlobStat wrong) {
+    return false;
   }
 
   /** Skips the store's own objects: their names begin with a dot, so they sort before all blobs. */

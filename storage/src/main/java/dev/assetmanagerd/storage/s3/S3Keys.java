@@ -4,7 +4,6 @@ import static dev.assetmanagerd.storage.blob.LocationSyntax.requireUlid;
 
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.LocationSyntax;
-import dev.assetmanagerd.storage.blob.SetAsideName;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.Optional;
 import java.util.UUID;
@@ -19,7 +18,6 @@ import java.util.UUID;
 final class S3Keys {
   static final String PROBES = ".probe/";
   static final String UPLOADS = ".uploads/";
-  static final String QUARANTINE = SetAsideName.DIRECTORY + "/";
 
   private final String bucket;
   private final String prefix;

@@ -19,7 +19,6 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.core.async.AsyncRequestBody;
-import software.amazon.awssdk.services.s3.model.DeleteObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectResponse;
 
@@ -33,8 +32,6 @@ final class S3Probe {
   private static final int CONTENT_BYTES = 1000;
 
   /** No object has this ETag, not even an empty one. */
-  private static final String NO_ETAG = "\"00000000000000000000000000000000\"";
-
   static final String SETTINGS =
       "try other checksums or no chunked encoding: UNKEY_ASSETMANAGERD_S3_CHECKSUMS=when_required, UNKEY_ASSETMANAGERD_S3_CHUNKED_ENCODING=false";
 
@@ -43,16 +40,11 @@ final class S3Probe {
    *
    * @param conditional it can refuse to replace existing objects
    * @param checking it refuses bytes that do not have the announced digest
-   * @param deletingVersions it can refuse to delete objects that have changed
    * @param partChecksums what it accepts for the parts of an upload
    * @param lacks all that it does not support, for people
    */
   record Findings(
-      boolean conditional,
-      boolean checking,
-      boolean deletingVersions,
-      S3Checksums partChecksums,
-      List<String> lacks) {}
+      boolean conditional, boolean checking, S3Checksums partChecksums, List<String> lacks) {}
 
   private final S3Calls calls;
   private final S3Objects objects;
@@ -104,10 +96,9 @@ final class S3Probe {
       }
       var unused = has("CopyObject", isCopying(calls));
       boolean checking = has("checks of digests", isChecking());
-      boolean deletingVersions = has("If-Match for DELETE", isDeletingVersions());
+
       Findings findings =
-          new Findings(
-              conditional, checking, deletingVersions, parts.checksums(), List.copyOf(lacks));
+          new Findings(conditional, checking, parts.checksums(), List.copyOf(lacks));
       report(findings);
       return findings;
     } finally {
@@ -207,19 +198,6 @@ final class S3Probe {
     }
   }
 
-  /** The last test, because a server that ignores the condition deletes the object. */
-  private boolean isDeletingVersions() throws IOException {
-    DeleteObjectRequest request =
-        DeleteObjectRequest.builder()
-            .bucket(calls.options().bucket())
-            .key(key)
-            .ifMatch(NO_ETAG)
-            .overrideConfiguration(calls.within(0))
-            .build();
-    return failsItsCondition(
-        "deleting a probe under a condition", calls.client().deleteObject(request));
-  }
-
   private void report(Findings findings) {
     log.info(
         "{} lacks: {}",
@@ -232,12 +210,6 @@ final class S3Probe {
           calls.options().storeName(),
           calls.options().checksums() == S3Checksums.WHEN_SUPPORTED ? "SHA-256" : "MD5",
           SETTINGS);
-    }
-    if (!findings.deletingVersions()) {
-      log.warn(
-          "{} ignores If-Match on deletions, so damaged blobs cannot be set aside; they stay until"
-              + " the right bytes are uploaded again",
-          calls.options().storeName());
     }
   }
 

@@ -82,36 +82,41 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void blobThatWasSetAsideIsGoneAndCanBePutAgain() throws IOException {
-    assumeSettingAside();
+
     byte[] content = content(1000, 31);
     BlobStat wrong = put(content);
     BlobStat other = put(content(1000, 32));
 
-    assertThat(store.setAside(wrong, false)).isTrue();
+    assertThat(store.setAside(wrong)).isEqualTo(store.canSetAside());
+    if (!store.canSetAside()) {
+      assertThat(read(wrong.location(), 0)).isEqualTo(content);
+      return;
+    }
 
     assertThat(store.stat(wrong.location())).isEmpty();
     assertThat(openStoreOfAnotherNode().stat(wrong.location())).isEmpty();
     assertThat(listed()).containsExactly(plain(other));
-    assertThat(store.setAside(wrong, false)).as("a second time").isFalse();
+    assertThat(store.setAside(wrong)).as("a second time").isFalse();
     putAt(wrong.location(), content);
     assertThat(read(wrong.location(), 0)).isEqualTo(content);
   }
 
   @Test
   void blobThatHasChangedIsNotSetAside() throws IOException {
-    assumeSettingAside();
+
     byte[] content = content(1000, 33);
     BlobStat now = put(content);
     BlobStat before =
         new BlobStat(now.location(), now.sizeBytes(), now.lastModified().minusSeconds(60));
 
-    assertThat(store.setAside(before, false)).isFalse();
-    assertThat(store.setAside(new BlobStat(now.location(), 999, now.lastModified()), false))
-        .isFalse();
+    assertThat(store.setAside(before)).isFalse();
+    assertThat(store.setAside(new BlobStat(now.location(), 999, now.lastModified()))).isFalse();
 
     assertThat(read(now.location(), 0)).isEqualTo(content);
-    assertThatExceptionOfType(InvalidLocationException.class)
-        .isThrownBy(() -> store.setAside(new BlobStat("../x", 1, now.lastModified()), false));
+    if (store.canSetAside()) {
+      assertThatExceptionOfType(InvalidLocationException.class)
+          .isThrownBy(() -> store.setAside(new BlobStat("../x", 1, now.lastModified())));
+    }
   }
 
   @Test
@@ -489,9 +494,6 @@ public abstract class BlobStoreContract extends BlobReaderContract {
       return files.toList();
     }
   }
-
-  /** Skips the test for a server that is documented not to support it. */
-  protected void assumeSettingAside() {}
 
   /** Skips the test for a server that is documented to write objects in place. */
   protected void assumeAtomicWrites() {}

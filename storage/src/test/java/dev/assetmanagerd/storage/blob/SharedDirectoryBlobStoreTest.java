@@ -95,14 +95,14 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void quarantineOnlyDeletesCopiesOfRestoredBlobs() throws IOException {
     for (int i = 0; i < 12; i++) {
-      assertThat(store().setAside(put(content(100, 40 + i)), false)).isTrue();
+      assertThat(store().setAside(put(content(100, 40 + i)))).isTrue();
     }
     assertThat(quarantined()).as("none is restored").hasSize(12);
 
     for (int i = 0; i < 10; i++) {
       put(content(100, 40 + i));
     }
-    assertThat(store().setAside(put(content(100, 60)), true)).isTrue();
+    assertThat(store().setAside(put(content(100, 60)))).isTrue();
 
     assertThat(quarantined())
         .as("8 of the restored ones, the 2 that are not restored, and the last")
@@ -118,7 +118,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
     String location = "x".repeat(255);
     Files.write(root().resolve(location), content(10, 70));
 
-    assertThat(store().setAside(store().stat(location).orElseThrow(), false)).isTrue();
+    assertThat(store().setAside(store().stat(location).orElseThrow())).isTrue();
 
     assertThat(root().resolve(location)).doesNotExist();
     assertThat(quarantined()).hasSize(1);

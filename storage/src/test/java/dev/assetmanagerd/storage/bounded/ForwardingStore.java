@@ -57,13 +57,13 @@ class ForwardingStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside(long sizeBytes, boolean replaceable) {
-    return store.canSetAside(sizeBytes, replaceable);
+  public boolean canSetAside() {
+    return store.canSetAside();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong, boolean replaceable) throws IOException {
-    return store.setAside(wrong, replaceable);
+  public boolean setAside(BlobStat wrong) throws IOException {
+    return store.setAside(wrong);
   }
 
   @Override

@@ -62,11 +62,6 @@ class RealServerStoreTest extends BlobStoreContract {
   }
 
   @Override
-  protected void assumeSettingAside() {
-    assumeTrue(store().canSetAside(1, false), "does not apply to this server");
-  }
-
-  @Override
   protected void assumeAtomicWrites() {
     assumeTrue(kind != RealServer.RCLONE, "does not apply to this server");
   }

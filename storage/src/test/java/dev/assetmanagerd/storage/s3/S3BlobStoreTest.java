@@ -10,7 +10,6 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreContract;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
-import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import java.io.IOException;
 import java.net.URI;
@@ -82,72 +81,16 @@ class S3BlobStoreTest extends BlobStoreContract {
   }
 
   @Test
-  void quarantineOnlyDeletesCopiesOfRestoredBlobs() throws IOException {
-    for (int i = 0; i < 10; i++) {
-      assertThat(store().setAside(put(content(100, 40 + i)), false)).isTrue();
-    }
-    assertThat(quarantined()).as("none is restored").hasSize(10);
-
-    for (int i = 0; i < 9; i++) {
-      put(content(100, 40 + i));
-    }
-    assertThat(store().setAside(put(content(100, 60)), true)).isTrue();
-
-    assertThat(quarantined())
-        .as("8 of the restored ones, the one that is not restored, and the last")
-        .hasSize(10)
-        .anyMatch(key -> key.endsWith(digest(content(100, 49)).hex()));
-  }
-
-  @Test
-  void objectWithLongestKeyCanBeSetAside() throws IOException {
-    String location = ("x".repeat(250) + "/").repeat(3) + "x".repeat(250);
-    bucket.put("some/prefix/" + location, "wrong");
-
-    assertThat(store().setAside(store().stat(location).orElseThrow(), false)).isTrue();
-
-    assertThat(bucket.keys()).hasSize(1).isEqualTo(quarantined());
-  }
-
-  @Test
-  void objectTooLargeToCopyIsOnlyRemovedIfReplaceable() throws IOException {
-    BlobStat blob = put(content(1000, 61));
-    S3Options options = S3TestOptions.of(server.endpoint(), bucket.name(), temp);
-    try (S3Resources resources = S3Resources.open(options)) {
-      S3Calls calls = new S3Calls(resources.client(), options);
-      S3Keys keys = new S3Keys(options.bucket(), options.prefix());
-      S3Quarantine quarantine = new S3Quarantine(calls, new S3Objects(calls), keys, true, 999);
-
-      assertThatExceptionOfType(BlobTooLargeException.class)
-          .isThrownBy(() -> quarantine.take(blob.location(), blob, false));
-      assertThat(read(blob.location(), 0)).isEqualTo(content(1000, 61));
-
-      assertThat(quarantine.take(blob.location(), blob, true)).isTrue();
-    }
-    assertThat(bucket.keys()).isEmpty();
-  }
-
-  @Test
-  void damagedObjectTooLargeToSetAsideIsReplacedByUpload() throws IOException {
+  void damagedObjectIsNeverDeletedButReplacedByAnUpload() throws IOException {
     byte[] content = content(1000, 62);
     String location = digest(content).location();
-    S3Options options =
-        S3TestOptions.of(server.endpoint(), bucket.name(), temp.resolve("small copies"));
-    try (S3BlobStore copyingLittle = S3BlobStore.open(options, 999)) {
-      bucket.putBytes("some/prefix/" + location, content(1000, 63));
-      BlobStat wrong = copyingLittle.stat(location).orElseThrow();
-      assertThat(copyingLittle.canSetAside(1000, false)).isFalse();
-      assertThatExceptionOfType(BlobTooLargeException.class)
-          .isThrownBy(() -> copyingLittle.setAside(wrong, false));
+    bucket.putBytes("some/prefix/" + location, content(1000, 63));
 
-      Path staged = Files.write(copyingLittle.stagingDirectory().resolve("right"), content);
-      copyingLittle.put(staged, location, digest(content), 1000);
-    }
+    assertThat(store().setAside(store().stat(location).orElseThrow())).isFalse();
+    assertThat(read(location, 0)).isEqualTo(content(1000, 63));
+
+    put(content);
     assertThat(read(location, 0)).isEqualTo(content);
-  }
-
-  private List<String> quarantined() {
-    return bucket.keys().stream().filter(key -> key.contains("/.quarantine/")).toList();
   }
 
   @Test

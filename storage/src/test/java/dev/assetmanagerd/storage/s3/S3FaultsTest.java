@@ -137,8 +137,7 @@ class S3FaultsTest {
       put(encrypting, content(IN_PARTS, 2));
       encrypting.files().put(".notes/one", new byte[1]);
       byte[] small = content(SMALL, 3);
-      String location = put(encrypting, small);
-      assertThat(encrypting.setAside(encrypting.stat(location).orElseThrow(), true)).isTrue();
+      put(encrypting, small);
       assertThat(
               encrypting
                   .directUploads()
@@ -180,46 +179,6 @@ class S3FaultsTest {
 
     assertThat(proxy.count("PUT", "/to")).isEqualTo(1);
     assertThat(bucket.keys()).contains("to");
-  }
-
-  @ParameterizedTest
-  @ValueSource(ints = {404, 412})
-  void blobIsSetAsideAlthoughTheAnswerToItsDeletionIsLost(int repeated) throws IOException {
-    BlobStat blob = store.stat(put(content(SMALL, 30))).orElseThrow();
-    proxy.injectTimes(request -> request.method().equals("DELETE"), 1, new Fault.LostAnswer());
-    proxy.injectTimes(request -> request.method().equals("DELETE"), 1, new Fault.Status(repeated));
-
-    assertThat(store.setAside(blob, false)).isTrue();
-    assertThat(bucket.keys()).singleElement().asString().contains(".quarantine");
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"PUT", "DELETE"})
-  void blobThatIsReplacedMeanwhileIsNotSetAside(String step) throws IOException {
-    BlobStat blob = store.stat(put(content(SMALL, 31))).orElseThrow();
-    proxy.injectTimes(request -> request.method().equals(step), 1, new Fault.Status(412));
-
-    assertThat(store.setAside(blob, false)).isFalse();
-    assertThat(bucket.keys()).containsExactly("some/prefix/" + blob.location());
-  }
-
-  @Test
-  void blobThatIsRepairedDuringItsCopyIsKeptAlthoughItsEtagIsTheSame() throws IOException {
-    byte[] content = content(SMALL, 32);
-    BlobStat blob = store.stat(put(content)).orElseThrow();
-    await().until(() -> store.storeTime().isAfter(blob.lastModified()));
-    proxy.inject(
-        request -> {
-          if (isPut(request)) {
-            bucket.putBytes("some/prefix/" + blob.location(), content);
-          }
-          return false;
-        },
-        1,
-        new Fault.BlackHole());
-
-    assertThat(store.setAside(blob, false)).isFalse();
-    assertThat(read(content)).isEqualTo(content);
   }
 
   @Test

@@ -14,7 +14,6 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.Channels;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -106,30 +105,6 @@ class S3ProbeTest {
     try (S3BlobStore store = open()) {
       assertThat(store.stat(digest(content).location()).orElseThrow().digest())
           .contains(digest(content));
-    }
-  }
-
-  @Test
-  void withoutConditionalDeletionsDamagedBlobsAreReplacedByUpload() throws Exception {
-    proxy.inject(
-        request -> request.method().equals("DELETE"), 1, new Fault.WithoutHeader("If-Match"));
-    byte[] content = new byte[1000];
-    try (S3BlobStore store = open()) {
-      putAtATime(store, content);
-      BlobStat wrong = store.stat(digest(content).location()).orElseThrow();
-
-      assertThatExceptionOfType(IOException.class)
-          .isThrownBy(() -> store.setAside(wrong, true))
-          .withMessageContaining("If-Match");
-
-      assertThat(store.stat(wrong.location())).contains(wrong);
-      assertThat(bucket.keys()).hasSize(1);
-
-      bucket.putBytes(bucket.keys().get(0), "x".repeat(1000).getBytes(StandardCharsets.UTF_8));
-      putAtATime(store, content);
-      assertThat(Channels.newInputStream(store.open(wrong.location(), 0)))
-          .as("uploaded again")
-          .hasBinaryContent(content);
     }
   }
 

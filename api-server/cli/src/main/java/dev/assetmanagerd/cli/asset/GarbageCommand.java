@@ -147,11 +147,17 @@ public final class GarbageCommand extends ChangeCommand {
     }
 
     private static String verdict(ExplainAssetResponse response) {
-      if (response.getReasonsList().stream()
-          .anyMatch(reason -> reason.getKind() == ExplainAssetResponse.Kind.KIND_DELETED)) {
+      var kinds =
+          response.getReasonsList().stream().map(ExplainAssetResponse.Reason::getKind).toList();
+      if (kinds.contains(ExplainAssetResponse.Kind.KIND_DELETED)) {
         return " is deleted";
       }
-      return response.getCollectable() ? " is garbage" : " is not garbage";
+      if (!response.getCollectable()) {
+        return " is not garbage";
+      }
+      return kinds.contains(ExplainAssetResponse.Kind.KIND_KEPT_KERNEL)
+          ? " is garbage only for gc --delete-unreferenced"
+          : " is garbage";
     }
   }
 

@@ -28,8 +28,8 @@ import picocli.CommandLine.Parameters;
       "Imports the database of a single-node daemon: assets, labels, leases. The file is only read."
           + " First stop the old daemon, and copy its files to the store of the cluster.",
       "Existing assets and leases stay as they are, so the command may be repeated to continue, or to"
-          + " add new rows. Rows that the cluster has deleted or released since do not come back.",
-      "The exit code is 5 if rows were skipped."
+          + " add new rows. Assets collected as garbage come back, but deleted assets and ended leases do not.",
+      "The exit code is 5 if rows were skipped, or if all assets have been deleted."
     })
 public final class ImportCommand extends RemoteCommand {
   @Parameters(
@@ -110,8 +110,15 @@ public final class ImportCommand extends RemoteCommand {
           new ImportBatches(client, rows, allowMissingBlobs, verify, dryRun, database::plan);
       new ImportRun(database, batches, rows, oldStoragePath)
           .run(Clock.systemUTC().instant().getEpochSecond());
-      print(rows.summary(file, dryRun));
-      return rows.skipped() > 0 && !acceptSkipped ? ExitCodes.CONFLICT : ExitCodes.OK;
+      ImportSummary summary = rows.summary(file, dryRun);
+      print(summary);
+      boolean noneLeft = allWereDeleted(summary);
+      if (noneLeft) {
+        err()
+            .println(
+                "the cluster has none of these assets: it has deleted them since an earlier import. Undelete or upload them, or import into a new cluster");
+      }
+      return (noneLeft || rows.skipped() > 0) && !acceptSkipped ? ExitCodes.CONFLICT : ExitCodes.OK;
     } catch (OldDatabaseException e) {
       String advice =
           ". This command migrates the database of the single-node daemon. To import a disk or container image, run: "
@@ -125,6 +132,14 @@ public final class ImportCommand extends RemoteCommand {
     } catch (ImportReport.FailedException e) {
       return withoutReport(e);
     }
+  }
+
+  private static boolean allWereDeleted(ImportSummary summary) {
+    return summary.getAssets().getImported() + summary.getAssets().getUnchanged() == 0
+        && summary.getGroupsList().stream()
+            .anyMatch(
+                group ->
+                    group.getKind().equals("asset") && group.getReason().equals("ended_since"));
   }
 
   private int withoutReport(ImportReport.FailedException e) {

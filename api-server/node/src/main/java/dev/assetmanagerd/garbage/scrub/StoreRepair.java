@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.leader.LeaderJobs;
@@ -112,11 +113,9 @@ final class StoreRepair {
    * @param assets all assets of the blob, at least one
    * @throws BlobStoreUnavailableException if they cannot be staged for the store
    */
-  Replacement fetch(String location, List<Asset> assets) throws BlobStoreUnavailableException {
+  Replacement fetch(List<Asset> assets) throws BlobStoreUnavailableException {
     Sha256 digest = new Sha256(assets.get(0).getChecksum());
-    if (!digest.isLocation(location)) {
-      return Replacement.none("it was registered at its own path; restore that file by hand");
-    }
+
     if (copies.cache().isEmpty()) {
       return Replacement.none("the nodes have no caches");
     }
@@ -172,7 +171,7 @@ final class StoreRepair {
       return false; // deleted or stored again since; the next round checks it
     }
     recordMissing(term, available(assets));
-    try (Replacement replacement = fetch(location, assets)) {
+    try (Replacement replacement = fetch(assets)) {
       return put(term, location, assets, replacement);
     }
   }
@@ -197,7 +196,7 @@ final class StoreRepair {
     List<String> noted = available(assets);
     recordMissing(term, noted);
     requireLeading(term);
-    if (isReserved(location) || !makeRoom(wrong, assets, replacement)) {
+    if (isReserved(location) || !makeRoom(wrong, assets)) {
       recordFound(term, noted);
       return false;
     }
@@ -205,13 +204,11 @@ final class StoreRepair {
   }
 
   /** Returns false if somebody has stored the blob again. */
-  private boolean makeRoom(BlobStat wrong, List<Asset> assets, Replacement replacement)
-      throws IOException {
-    boolean hasCopy = replacement.isThere();
-    if (hasCopy && !store.canSetAside(wrong.sizeBytes(), true)) {
-      return true; // the right bytes replace it
+  private boolean makeRoom(BlobStat wrong, List<Asset> assets) throws IOException {
+    if (!store.canSetAside()) {
+      return true; // it stays until the right bytes replace it
     }
-    if (!store.setAside(wrong, hasCopy) && store.stat(wrong.location()).isPresent()) {
+    if (!store.setAside(wrong) && store.stat(wrong.location()).isPresent()) {
       return false;
     }
     log.error("damaged blob {} of assets {} is set aside", wrong.location(), ids(assets));
@@ -219,19 +216,23 @@ final class StoreRepair {
   }
 
   /** Whether a damaged blob without another copy needs no further action. */
-  boolean isSettled(BlobStat wrong, List<Asset> assets) {
-    return available(assets).isEmpty() && !store.canSetAside(wrong.sizeBytes(), false);
+  boolean isSettled(List<Asset> assets) {
+    return available(assets).isEmpty() && !store.canSetAside();
   }
 
   private boolean put(long term, String location, List<Asset> assets, Replacement replacement)
       throws IOException {
-    if (replacement.isThere()) {
-      Asset asset = assets.get(0);
+    Asset asset = assets.get(0);
+    if (replacement.isThere() && PathFiles.isPath(location)) {
+      requireLeading(term);
+      PathFiles.restore(store, replacement.staged().get(), asset);
+      log.info("file {} is restored", location);
+    } else if (replacement.isThere()) {
       Sha256 digest = new Sha256(asset.getChecksum());
       hold(term, digest, asset.getSizeBytes());
       store.put(replacement.staged().get(), location, digest, asset.getSizeBytes());
       log.info("blob {} is restored", location);
-    } else if (!isThere(location, assets)) {
+    } else if (!isThere(asset)) {
       log.error(
           "blob {} cannot be restored, and assets {} have lost their bytes: {}",
           location,
@@ -240,14 +241,18 @@ final class StoreRepair {
       recordMissing(term, available(assetsAt(location)));
       return false;
     }
-    recordFound(term, errors(assetsAt(location)));
+    recordFound(term, errors(withChecksum(assetsAt(location), asset.getChecksum())));
     return true;
   }
 
   /** Somebody may have uploaded the blob while this node looked for a copy. */
-  private boolean isThere(String location, List<Asset> assets) throws IOException {
-    long sizeBytes = assets.get(0).getSizeBytes();
-    return store.stat(location).filter(stat -> stat.sizeBytes() == sizeBytes).isPresent();
+  private boolean isThere(Asset asset) throws IOException {
+    return store.has(asset.getLocation(), asset.getSizeBytes())
+        && PathFiles.checksum(store, asset.getLocation()).equals(asset.getChecksum());
+  }
+
+  private static List<Asset> withChecksum(List<Asset> assets, String checksum) {
+    return assets.stream().filter(asset -> asset.getChecksum().equals(checksum)).toList();
   }
 
   /**
@@ -255,9 +260,16 @@ final class StoreRepair {
    *
    * @param right the store's information on the blob before it was read
    */
-  void found(long term, BlobStat right) throws IOException {
+  void found(long term, BlobStat right, List<Asset> assets) throws IOException {
     if (!isAnother(right)) {
-      recordFound(term, errors(assetsAt(right.location())));
+      recordFound(term, errors(assets));
+    }
+  }
+
+  /** Records that the file at a path no longer has the content of these assets. */
+  void changed(long term, BlobStat file, List<Asset> assets) throws IOException {
+    if (!isAnother(file)) {
+      recordMissing(term, available(assets));
     }
   }
 

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.garbage.scrub;
 
+import com.google.common.collect.Multimaps;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.asset.RecordedDigests;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.garbage.scrub.ScrubBrake.DistrustedException;
@@ -162,7 +164,12 @@ final class StoreScrub implements LeaderJob {
       if (stat.isEmpty()) {
         absent(term, location, assets);
       } else {
-        present(term, stat.get(), assets);
+        bad.remove(location); // the gauge keeps its value until the blob has been read
+        // A path that was registered again may have assets with different contents.
+        for (List<Asset> same :
+            Multimaps.asMap(Multimaps.index(assets, Asset::getChecksum)).values()) {
+          present(term, stat.get(), same);
+        }
       }
     } catch (InvalidLocationException e) {
       log.debug("{} is not in this store", location, e);
@@ -194,9 +201,9 @@ final class StoreScrub implements LeaderJob {
       wrong(term, stat, assets);
       return;
     }
-    markBad(stat.location(), false);
+    counters.unrepaired.set(bad.size());
     if (!StoreRepair.errors(assets).isEmpty()) {
-      repair.found(term, stat);
+      repair.found(term, stat, assets);
     }
   }
 
@@ -230,8 +237,15 @@ final class StoreScrub implements LeaderJob {
     markBad(location, true);
     counters.corrupt.increment();
     log.error("blob {} is damaged: it does not have the size or checksum of its assets", location);
-    try (Replacement replacement = repair.fetch(location, assets)) {
-      if (!replacement.isThere() && repair.isSettled(stat, assets)) {
+    if (PathFiles.isPath(location)) {
+      if (StoreRepair.errors(assets).size() < assets.size()) {
+        brake.found(false);
+        repair.changed(term, stat, assets);
+      }
+      return;
+    }
+    try (Replacement replacement = repair.fetch(assets)) {
+      if (!replacement.isThere() && repair.isSettled(assets)) {
         // Known from an earlier round, so it is no sign that this node reads wrong bytes.
         log.error("damaged blob {} stays in place: {}", location, replacement.reason());
         return;
@@ -247,10 +261,10 @@ final class StoreScrub implements LeaderJob {
     String location = stat.location();
     markBad(location, true);
     log.error("blob {} cannot be read: {}", location, failure.toString());
-    if (!isDiskError(failure)) {
+    if (!isDiskError(failure) || PathFiles.isPath(location)) {
       return;
     }
-    try (Replacement replacement = repair.fetch(location, assets)) {
+    try (Replacement replacement = repair.fetch(assets)) {
       if (replacement.isThere()) {
         brake.found(true);
         exchange(term, stat, replacement);

@@ -15,7 +15,6 @@ import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.image.ImageCheck;
-import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
@@ -41,10 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * Repairs blobs in a store that ignores the condition of a deletion, so that damaged bytes stay in
- * place.
- */
+/** Repairs blobs in an object store, where damaged bytes stay in place. */
 @Tag("slow")
 @Timeout(60)
 class RepairInObjectStoreTest {
@@ -70,8 +66,7 @@ class RepairInObjectStoreTest {
   void start() throws IOException {
     bucket = S3Server.shared().newBucket();
     proxy = FaultProxy.start(S3Server.shared().endpoint());
-    proxy.inject(
-        request -> request.method().equals("DELETE"), 1, new Fault.WithoutHeader("If-Match"));
+
     node = new ObjectStoreFixture(directory, S3Checksums.WHEN_SUPPORTED, bucket, proxy.endpoint());
   }
 
@@ -98,6 +93,12 @@ class RepairInObjectStoreTest {
 
     assertThat(stored(asset)).isEqualTo(right);
     assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+    assertThat(proxy.requests())
+        .as("a deletion could hit an object that an upload has just repaired")
+        .noneMatch(
+            request ->
+                request.method().equals("DELETE")
+                    && request.toString().contains(asset.getChecksum()));
     ScrubCounters counters = scrub.storeCounters();
     assertThat(counters.repaired.sum()).isEqualTo(1);
     assertThat(counters.unrepaired.get()).isZero();

@@ -174,6 +174,38 @@ class ScrubbingTest {
   }
 
   @Test
+  void lostFileIsRestoredAtItsPath() throws IOException {
+    service.plant("images/one", bytes(100, 2));
+    Asset one = service.register("one", "images/one");
+    fillCache(one);
+    Files.delete(file(one));
+    service.module.runLeaderJobs();
+
+    scrub.roundOfStore(TERM);
+
+    assertThat(file(one)).hasBinaryContent(bytes(100, 2));
+    assertThat(status(one)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+  }
+
+  @Test
+  void changedPathIsLeftAloneAndFailsOnlyTheAssetWithTheFormerContent() throws IOException {
+    service.plant("latest", bytes(100, 2));
+    service.plant("next", bytes(100, 3));
+    Asset former = service.register("former", "latest");
+    fillCache(former);
+    Files.delete(file(former));
+    Files.createSymbolicLink(file(former), Path.of("next"));
+
+    scrub.roundOfStore(TERM);
+    Asset current = service.register("current", "latest");
+    scrub.roundOfStore(TERM);
+
+    assertThat(file(current)).hasBinaryContent(bytes(100, 3));
+    assertThat(status(current)).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+    assertThat(status(former)).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
+  }
+
+  @Test
   void truncatedBlobIsRestored() throws IOException {
     fillCache();
     Files.setPosixFilePermissions(file(asset), PosixFilePermissions.fromString("rw-r--r--"));

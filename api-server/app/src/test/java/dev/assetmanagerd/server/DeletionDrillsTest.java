@@ -1,0 +1,89 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.storage.blob.SetAsideName;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Automatic deletion must leave what a recovery needs, and an erasure must leave nothing. */
+@Tag("slow")
+class DeletionDrillsTest extends DrillFixture {
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void replicaThatLacksAllKeptSavesOffersAReplacedOne(boolean collecting) throws Exception {
+    options.putAll(Map.of("GC_ENABLED", "" + collecting, "UNDELETE_WINDOW", "24h"));
+    restartWith(Map.of());
+    newHost();
+    createVms("web");
+    String arrived = run("web", "arrived");
+    Path replica = copyOf(STORE);
+    run("web", "late");
+    run("web", "later");
+    if (collecting) {
+      soon(() -> assertThat(node.run("gc", "explain", arrived)).contains("is deleted"));
+    }
+    run("web", "latest");
+    DurableFiles.deleteRecursively(replica.resolve(".notes"));
+    copy(copyOf(STORE).resolve(".notes"), replica.resolve(".notes"));
+
+    restartWith(Map.of(REGISTRY, nothing(), STORE, replica));
+
+    assertThat(recover(RELEASE)).containsEntry("web", "damaged");
+    assertThat(intactSaves("web")).containsExactly(arrived);
+    node.run("vm", "restore", "web", arrived);
+    newHost();
+    assertThat(resumed("web")).endsWith("web arrived");
+  }
+
+  @Test
+  void erasureRemovesTheQuarantinedCopyOfASaveThatIsLongGone() throws Exception {
+    createVms("web", "other");
+    String old = run("web", "secret");
+    Path blob = blob(asset(old));
+    Path secret = quarantineCopyOf(blob);
+    Path ofOther = quarantineCopyOf(blob(asset(run("other", "kept"))));
+    run("web", "later");
+    soon(() -> node.run("asset", "delete", old, "--now"));
+    soon(
+        () ->
+            assertThatThrownBy(() -> node.run("gc", "explain", old))
+                .hasMessageContaining("no asset"));
+
+    node.run("vm", "delete", "web", "--erase");
+
+    assertThat(secret).doesNotExist();
+    assertThat(ofOther).exists();
+  }
+
+  @Test
+  void hostRestoresALostFileAtItsPath() throws Exception {
+    Path file = Files.writeString(live(STORE).resolve("imported"), "an imported image");
+    node.run(
+        "asset", "register", "imported", "--id=imported", "--name=imported", "--type=disk-image");
+    host.api.run("asset", "prepare", "imported", "--target=" + vm(host, "cached"));
+    Files.delete(file);
+
+    node.run("store", "repair");
+
+    assertThat(blob(asset("imported"))).isEqualTo(file).hasContent("an imported image");
+  }
+
+  private Path quarantineCopyOf(Path blob) throws IOException {
+    Path quarantine = Files.createDirectories(live(STORE).resolve(SetAsideName.DIRECTORY));
+    return Files.copy(
+        blob,
+        quarantine.resolve(
+            SetAsideName.of(live(STORE).relativize(blob).toString(), Instant.now())));
+  }
+}

@@ -1,0 +1,90 @@
+package dev.assetmanagerd.registry.command;
+
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.ReadContext;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.DeletedRows;
+import dev.assetmanagerd.registry.table.SnapshotRows;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * Adds replaced saves to a recovery record. A replica of the store gets small objects first, so it
+ * may have the newest record, but only the blobs of a save that the VM no longer keeps.
+ */
+public record ReplacedSaves(ReadContext context) {
+  private static final int MAX_CONSIDERED = 256;
+
+  /** The VM's record as it is written to the store; empty for an unknown VM. */
+  public Optional<VmNote> recordOf(String name) {
+    return new AssetRecords(context).noteOf(name).map(this::addedTo);
+  }
+
+  private VmNote addedTo(VmNote record) {
+    if (!Feature.REPLACED_SAVES.isIn(context.formatLevel()) || record.getSavesCount() == 0) {
+      return record;
+    }
+    VmNote.Builder replaced = VmNote.newBuilder();
+    List<Supplier<DeletedRecord>> all = candidates(record.getName());
+    for (int i = 0; i < all.size(); i++) {
+      // Each save rewrites the record, so it lists fewer and fewer of the older ones.
+      if (Integer.bitCount(i) <= 1 || i == all.size() - 1) {
+        DeletedRecord save = all.get(i).get();
+        if (wasReplaced(save, record)) {
+          replaced.addSaves(save);
+        }
+      }
+    }
+    replaced.getSavesList().stream()
+        .flatMap(save -> save.getMembersList().stream())
+        .distinct()
+        .forEach(member -> file(member).ifPresent(replaced::addMembers));
+    return replaced.getSavesCount() == 0
+        ? record
+        : record.toBuilder().setReplaced(replaced).build();
+  }
+
+  /** Expired saves, and then deleted ones, the newest first. */
+  private List<Supplier<DeletedRecord>> candidates(String vm) {
+    SnapshotRows snapshots =
+        new SnapshotRows(context.sql(), context.formatLevel(), context.clockMillis());
+    Set<String> kept = Set.copyOf(snapshots.kept(vm));
+    List<Supplier<DeletedRecord>> all = new ArrayList<>();
+    snapshots.of(vm).stream()
+        .filter(id -> !kept.contains(id))
+        .limit(MAX_CONSIDERED)
+        .forEach(id -> all.add(() -> live(id).orElseThrow()));
+    deleted()
+        .numbersOfSaves(vm, MAX_CONSIDERED)
+        .forEach(number -> all.add(() -> deleted().record(number)));
+    return all;
+  }
+
+  /** Excludes saves that somebody has deleted, and those of an earlier VM with the same name. */
+  private static boolean wasReplaced(DeletedRecord save, VmNote vm) {
+    return (save.getDeletedAt() == 0 || save.getCollected())
+        && save.getSnapshot().getVm().equals(vm.getName())
+        && save.getSnapshot().getNumber() >= vm.getRecord().getFirstNumber();
+  }
+
+  private Optional<DeletedRecord> file(SetMember member) {
+    return live(member.getAssetId())
+        .filter(file -> SetHandler.isMember(file.getAsset().toBuilder(), member))
+        .or(() -> deleted().deletion(member).map(DeletedRows.Deletion::record));
+  }
+
+  private Optional<DeletedRecord> live(String id) {
+    return AssetRows.find(context.sql(), id)
+        .map(asset -> new AssetRecords(context).of(asset.build()).build());
+  }
+
+  private DeletedRows deleted() {
+    return new DeletedRows(context.sql(), context.formatLevel(), context.clockMillis());
+  }
+}

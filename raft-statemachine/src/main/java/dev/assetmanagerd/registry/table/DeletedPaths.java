@@ -1,0 +1,73 @@
+package dev.assetmanagerd.registry.table;
+
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Remembers the content of each file that was registered by path, from the deletion of its asset
+ * until the file is gone. By then, its owner may have put another file at the same path.
+ */
+public record DeletedPaths(Sql sql, int formatLevel) {
+  public static final Table TABLE =
+      Table.table(
+          Feature.DELETED_PATHS,
+          "deleted_paths",
+          "SELECT location, checksum FROM deleted_paths ORDER BY location",
+          "TT",
+          "CREATE TABLE deleted_paths (location TEXT NOT NULL PRIMARY KEY, checksum TEXT NOT NULL) STRICT, WITHOUT ROWID",
+          "CREATE INDEX deleted_paths_by_checksum ON deleted_paths (checksum)",
+          "INSERT OR REPLACE INTO deleted_paths SELECT location, checksum FROM deleted_assets WHERE "
+              + StoreRows.STORED
+              + " AND substr(location, 4, 64) <> checksum ORDER BY number");
+
+  /** Records the deletion of an asset. For each path, the last one counts. */
+  public void add(AssetOrBuilder asset) {
+    if (exist()
+        && asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP
+        && BlobName.parse(asset.getLocation()).isEmpty()) {
+      sql.update(
+          "INSERT OR REPLACE INTO deleted_paths VALUES (?, ?)",
+          asset.getLocation(),
+          asset.getChecksum());
+    }
+  }
+
+  void remove(String location) {
+    if (exist()) {
+      sql.update("DELETE FROM deleted_paths WHERE location = ?", location);
+    }
+  }
+
+  /** The checksum of the asset that was deleted at a path, if the registry still knows it. */
+  public Optional<String> checksumAt(String location) {
+    Optional<String> recorded =
+        exist()
+            ? sql.first(
+                "SELECT checksum FROM deleted_paths WHERE location = ?",
+                row -> row.text(1),
+                location)
+            : Optional.empty();
+    return recorded.or(
+        () ->
+            sql.first(
+                "SELECT checksum FROM assets WHERE location = ? AND +status = 3 LIMIT 1",
+                row -> row.text(1),
+                location));
+  }
+
+  List<String> withChecksum(String checksum) {
+    return exist()
+        ? sql.list(
+            "SELECT location FROM deleted_paths WHERE checksum = ?", row -> row.text(1), checksum)
+        : List.of();
+  }
+
+  private boolean exist() {
+    return Feature.DELETED_PATHS.isIn(formatLevel);
+  }
+}
