@@ -19,6 +19,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** One registry erases a VM. The other was restored from before that, and repeats the erasure. */
 class ErasureRulesTest {
@@ -65,6 +67,21 @@ class ErasureRulesTest {
 
     assertThat(kept()).isEmpty();
     assertThat(isFileCondemned()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"10, 60, true", "10, 0, false", "9, 60, false"})
+  void laterRevisionIsErasedIfAllItsSavesAreOlder(int level, int secondsLater, boolean erased) {
+    accept(restored, Commands.raiseFormatLevel(level));
+    accept(restored, pause("b", "a", set -> {}));
+    accept(
+        restored,
+        pause("c", "b", set -> set.getSetBuilder().getAssetBuilder().setCreatedAt(restored.wall)));
+    original.wall += secondsLater;
+
+    repeatErasure();
+
+    assertThat(kept().isEmpty()).isEqualTo(erased);
   }
 
   @Test

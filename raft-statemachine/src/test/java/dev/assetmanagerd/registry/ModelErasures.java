@@ -89,7 +89,14 @@ final class ModelErasures {
       return Model.no(Rule.RULE_INVALID, "erasure");
     }
     Erasure erasure = c.getErasure();
-    boolean covered = vm.sequence != 0 && covers(erasure, vm.state.build());
+    List<String> kept =
+        model.vms.of(ModelManagedVm.NAME).stream().filter(model.vms::keeps).toList();
+    boolean onlyOlderSaves =
+        !kept.isEmpty()
+            && vm.uid().equals(erasure.getUid())
+            && kept.stream()
+                .allMatch(id -> model.assets.existing(id).getCreatedAt() < erasure.getErasedAt());
+    boolean covered = onlyOlderSaves || (vm.sequence != 0 && covers(erasure, vm.state.build()));
     if (covered) {
       vm.delete();
       if (vm.state.getRevision() != erasure.getRevision()) {

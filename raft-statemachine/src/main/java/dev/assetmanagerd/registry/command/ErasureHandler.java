@@ -155,7 +155,9 @@ final class ErasureHandler {
     }
     VmRows vms = new VmRows(sql, time);
     ErasureRows rows = new ErasureRows(sql, time);
-    boolean covered = vms.find(name).filter(vm -> ErasureRows.covers(erasure, vm)).isPresent();
+    boolean covered =
+        vms.find(name).filter(vm -> ErasureRows.covers(erasure, vm)).isPresent()
+            || hasOnlyOlderSaves(vms, erasure, time);
     if (covered) {
       vms.delete(name);
       vms.put(
@@ -190,6 +192,18 @@ final class ErasureHandler {
   }
 
   /** Deleted saves must go before their files, which they would keep. */
+  /** A registry that was rolled back erases a VM at a lower revision than an earlier backup has. */
+  private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryTime time) {
+    String name = erasure.getName();
+    List<String> saves = vms.snapshots().kept(name);
+    return time.has(Feature.ERASURE_OF_OLDER_SAVES)
+        && !saves.isEmpty()
+        && VmRows.uid(name, vms.get(name)).equals(erasure.getUid())
+        && saves.stream()
+            .allMatch(
+                id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt() < erasure.getErasedAt());
+  }
+
   private void purgeDeletedSaves(String name, List<String> locations, EntryTime time) {
     DeletedRows deleted = new DeletedRows(sql, time);
     for (String location : locations) {

@@ -83,7 +83,9 @@ public enum Feature {
   /** An import brings back the assets that were collected as garbage since an earlier import. */
   REPEATED_IMPORTS(10),
   /** A recovery record also describes some replaced saves. */
-  REPLACED_SAVES(10);
+  REPLACED_SAVES(10),
+  /** A repeated erasure also covers a later revision of its VM, if all its saves are older. */
+  ERASURE_OF_OLDER_SAVES(10);
 
   private final int level;
 
