@@ -3,7 +3,6 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.asset.PathFiles;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.image.KernelImage;
@@ -12,6 +11,7 @@ import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.table.KeptKernels;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.Hashing;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -110,7 +110,9 @@ public final class DefaultKernel {
     }
     Optional<String> deleted =
         registry.readLocal(view -> view.blobs().deletedPaths().checksumAt(path));
-    return deleted.isEmpty() || deleted.get().equals(PathFiles.checksum(blobs, path));
+    try (ReadableByteChannel bytes = blobs.open(path, 0)) {
+      return deleted.isEmpty() || deleted.get().equals(Hashing.sha256(bytes).digest().hex());
+    }
   }
 
   private Optional<KernelImage> image() throws IOException {

@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverVm;
@@ -118,7 +119,7 @@ final class Reconciliation {
         // The records may be those of a cluster that has just taken the store.
         Optional<String> refusal = options.dryRun() ? Optional.empty() : ownership.look();
         if (refusal.isPresent()) {
-          throw ApiErrors.failedPrecondition(refusal.get());
+          throw ErrorReason.STORE_NOT_OWNED.error(refusal.get());
         }
       }
       try {
@@ -226,7 +227,7 @@ final class Reconciliation {
     Optional<Outcome> refusal =
         registry.readLocal(view -> FormatLevels.refusal(command, view.formatLevel()));
     if (refusal.isPresent()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.UPGRADE_NEEDED.error(
           "the recovery record of the VM "
               + ApiErrors.quoted(record.getName())
               + " cannot be used: "
