@@ -83,7 +83,9 @@ final class HostServices {
         out.flush();
       }
       Ended ended = programs.run(unit.doctorCommand());
-      Findings findings = findings(unit, ended);
+      List<Finding> all = new ArrayList<>(findings(unit, ended));
+      all.addAll(RunningProcess.examine(unit.name(), unit.process()));
+      Findings findings = new Findings(all);
       good &= findings.good();
       refused |= ended.exitCode() == ExitCodes.USAGE;
       for (var check : findings.json().getAsJsonArray("checks")) {
@@ -107,15 +109,14 @@ final class HostServices {
     return good ? ExitCodes.OK : DoctorCommand.PROBLEM;
   }
 
-  private static Findings findings(ServiceUnit unit, Ended ended) {
+  private static List<Finding> findings(ServiceUnit unit, Ended ended) {
     Matcher report = REPORT.matcher(ended.printed());
     if (report.find()) {
       var checks = JsonParser.parseString(report.group()).getAsJsonObject().get("checks");
-      return new Findings(List.of(new Gson().fromJson(checks, Finding[].class)));
+      return List.of(new Gson().fromJson(checks, Finding[].class));
     }
     String said = ended.printed().strip();
-    return new Findings(
-        List.of(
+    return List.of(
             ended.exitCode() == ExitCodes.USAGE
                 ? Finding.problem(
                     "configuration",
@@ -127,6 +128,6 @@ final class HostServices {
                     "the checks ended with exit code %d. %s"
                         .formatted(ended.exitCode(), said)
                         .strip(),
-                    "check that the unit's user, files and directories exist; the reason is in: journalctl -n 20")));
+                    "check that the unit's user, files and directories exist; the reason is in: journalctl -n 20"));
   }
 }

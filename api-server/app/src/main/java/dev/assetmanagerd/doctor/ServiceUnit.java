@@ -68,6 +68,11 @@ record ServiceUnit(String name, ImmutableListMultimap<String, String> properties
     return PROGRAM.matcher(value("ExecStart")).results().map(found -> found.group(1)).findFirst();
   }
 
+  /** The directory of its main process, if it has one. */
+  Path process() {
+    return Path.of("/proc", value("MainPID"));
+  }
+
   boolean isInUse() {
     return value("UnitFileState").startsWith("enabled")
         || List.of("active", "activating", "reloading").contains(value("ActiveState"));

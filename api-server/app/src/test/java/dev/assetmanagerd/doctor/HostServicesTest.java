@@ -123,4 +123,27 @@ class HostServicesTest {
     assertThat(AgentChecks.emptyDisks(false).result()).isEqualTo(Finding.Result.warning);
     assertThat(AgentChecks.emptyDisks(false).advice()).contains("e2fsprogs");
   }
+
+  @Test
+  void aProcessWhoseProgramWasReplacedIsReported() throws Exception {
+    Path java = Files.copy(Path.of("/bin/sh"), directory.resolve("sh"));
+    Process process = new ProcessBuilder(java.toString()).start();
+    try {
+      Path proc = Path.of("/proc/" + process.pid());
+      assertThat(RunningProcess.examine(NODE, proc)).extracting(Finding::result).containsExactly(Finding.Result.ok);
+      Files.delete(java);
+      assertThat(RunningProcess.examine(NODE, proc)).extracting(Finding::result).containsExactly(Finding.Result.warning);
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  @Test
+  void anAgentWithoutCapLeaseIsReported() throws Exception {
+    Files.createSymbolicLink(directory.resolve("exe"), Path.of("java"));
+    Files.writeString(directory.resolve("status"), "CapEff:\t000000001000000b\n");
+    assertThat(RunningProcess.examine(AGENT, directory)).extracting(Finding::result).containsOnly(Finding.Result.ok);
+    Files.writeString(directory.resolve("status"), "CapEff:\t000000000000000b\n");
+    assertThat(RunningProcess.examine(AGENT, directory).get(1).advice()).contains("restart");
+  }
 }
