@@ -84,6 +84,7 @@ final class AgentHandover implements DaemonCommand.Running {
   /** Replaces the running agent. If this throws, that one goes on. */
   static AgentHandover takeOver(Setup setup) throws StartException {
     AgentWarmUp.run(setup.stop()::isDone);
+    AgentWarmUp.loadConfiguredParts(setup.config().common());
     Optional<String> outage = AgentServer.probe(setup.config());
     if (setup.stop().isDone()) {
       throw new StartException("the reload was cancelled");

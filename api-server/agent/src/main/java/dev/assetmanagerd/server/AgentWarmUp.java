@@ -1,5 +1,10 @@
 package dev.assetmanagerd.server;
 
+import io.grpc.StatusRuntimeException;
+import dev.assetmanagerd.telemetry.Tracing;
+import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.cluster.peer.PeerChannel;
 import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
@@ -54,6 +59,7 @@ final class AgentWarmUp {
   private static final byte[] BYTES = {1};
   private static final Sha256 DIGEST = Sha256.of(Hashing.sha256().hashBytes(BYTES).asBytes());
   private static final String IMAGE = "image";
+  private static final HostPort FREE_PORT = new HostPort("127.0.0.1", 0);
 
   private AgentWarmUp() {}
 
@@ -63,7 +69,7 @@ final class AgentWarmUp {
     try (Closing parts = new Closing()) {
       Path directory = Files.createTempDirectory("assetmanagerd-warm-up").toRealPath();
       parts.add(() -> MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE));
-      AgentServer agent = parts.add(AgentServer.scratch(config(directory, startNode(parts))));
+      AgentServer agent = parts.add(AgentServer.scratch(config(directory, startNode(HttpServers.plain(FREE_PORT), parts))));
       try (IncomingBlob blob = agent.cache().incoming(BYTES.length).orElseThrow()) {
         Files.write(blob.file(), BYTES);
         blob.adopt(DIGEST);
@@ -78,6 +84,22 @@ final class AgentWarmUp {
     } catch (IOException | ConfigurationException | StartException | RuntimeException e) {
       log.info("the warm-up ends early: {}", e.toString());
       return false;
+    }
+  }
+
+  /**
+   * Loads what the scratch agent goes without: tracing, and both sides of a TLS handshake. In a
+   * reload, that would otherwise happen while neither process serves.
+   */
+  static void loadConfiguredParts(NodeConfig config) throws StartException {
+    try (Closing parts = new Closing()) {
+      parts.add(Tracing.start(config.tracing()));
+      NodeSecurity security = parts.add(NodeSecurity.open(config));
+      int port = startNode(HttpServers.secured(FREE_PORT, security), parts);
+      PeerChannel channel = parts.add(new PeerChannel("127.0.0.1:" + port, security.toAgents()));
+      var unused = AgentServiceGrpc.newBlockingStub(channel.reconnected()).withDeadline(Deadlines.after(TIMEOUT)).ping(PingRequest.getDefaultInstance());
+    } catch (StatusRuntimeException e) {
+      log.info("the warm-up of TLS ends early: {}", e.toString());
     }
   }
 
@@ -110,9 +132,7 @@ final class AgentWarmUp {
                 "1h")));
   }
 
-  private static int startNode(Closing parts) throws StartException {
-    HostPort address = new HostPort("127.0.0.1", 0);
-    ServerBuilder builder = HttpServers.plain(address);
+  private static int startNode(ServerBuilder builder, Closing parts) throws StartException {
     StubNode node = new StubNode();
     RpcServer.builder()
         .threads((method, request) -> Runnable::run)
@@ -121,7 +141,7 @@ final class AgentWarmUp {
         .build()
         .bindTo(builder);
     Server server = builder.build();
-    HttpServers.start(server, address, "AGENT_PORT", parts);
+    HttpServers.start(server, FREE_PORT, "AGENT_PORT", parts);
     return server.activeLocalPort();
   }
 
