@@ -236,6 +236,22 @@ groups:
           description: It has {{ $value | humanizeDuration }} left and should have been renewed. No new connection to this node works after that.
           runbook_url: docs/runbooks/CertificateExpiresSoon.md
 
+      # Replacing an authority takes longer.
+      - alert: CredentialExpiresSoon
+        expr: |
+          min by (cluster, kind, name) (
+            assetmanager_credential_expiry_timestamp_seconds - time() < 7 * 24 * 3600
+            or
+            assetmanager_credential_expiry_timestamp_seconds{kind="authority"} - time() < 28 * 24 * 3600
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.kind }} credential {{ $labels.name }} expires soon
+          description: Calls that depend on it will be rejected.
+          runbook_url: docs/runbooks/CredentialExpiresSoon.md
+
   - name: assetmanagerd-api
     rules:
       # A few errors in a quiet hour are not worth a call at night: more than one in 20 s as well.
@@ -487,6 +503,17 @@ groups:
           summary: The agent at {{ $labels.instance }} is not connected to its cluster
           description: For 5 minutes, no node with a leader has answered and accepted it. It learns of no new image, rollback or deletion.
           runbook_url: docs/runbooks/AgentDisconnected.md
+
+      # A single failure stays in the window for only 30 minutes.
+      - alert: AgentBucketUnreachable
+        expr: sum without (direction) (increase(assetmanager_agent_bucket_fallbacks_total[30m])) > 0
+        for: 45m
+        labels:
+          severity: warning
+        annotations:
+          summary: The agent at {{ $labels.instance }} cannot use the bucket directly
+          description: Its saves and resumes go through the nodes, which is slower and loads them.
+          runbook_url: docs/runbooks/AgentBucketUnreachable.md
 
       # A quarter of OFFLINE_STARTS. With 0, this fires for every agent that is not connected.
       - alert: AgentOfflineTimeLow

@@ -265,3 +265,23 @@ tests:
               summary: The agent at h1 lacks images that it should hold
               description: VMs on this host wait for these images, and cannot get them without the cluster.
               runbook_url: docs/runbooks/AgentLacksImages.md
+
+  - name: AgentBucketUnreachable  # h2 falls back once
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_agent_bucket_fallbacks_total{instance="h1", direction="upload"}'
+        values: '0+1x60'
+      - series: 'assetmanager_agent_bucket_fallbacks_total{instance="h2", direction="upload"}'
+        values: '0 1x60'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: AgentBucketUnreachable
+        exp_alerts: []
+      - eval_time: 50m
+        alertname: AgentBucketUnreachable
+        exp_alerts:
+          - exp_labels: {instance: h1, severity: warning}
+            exp_annotations:
+              summary: The agent at h1 cannot use the bucket directly
+              description: Its saves and resumes go through the nodes, which is slower and loads them.
+              runbook_url: docs/runbooks/AgentBucketUnreachable.md

@@ -555,3 +555,30 @@ tests:
               summary: The certificate of a2 expires soon
               description: It has 5m 0s left and should have been renewed. No new connection to this node works after that.
               runbook_url: docs/runbooks/CertificateExpiresSoon.md
+
+  - name: CredentialExpiresSoon  # the token has 5 days left, the others 20
+    interval: 1m
+    input_series:
+      - series: 'assetmanager_credential_expiry_timestamp_seconds{cluster="a", instance="a1", kind="token", name="ci"}'
+        values: '432000x30'
+      - series: 'assetmanager_credential_expiry_timestamp_seconds{cluster="a", instance="a1", kind="client", name="anna"}'
+        values: '1728000x30'
+      - series: 'assetmanager_credential_expiry_timestamp_seconds{cluster="a", instance="a1", kind="authority", name="root"}'
+        values: '1728000x30'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: CredentialExpiresSoon
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: CredentialExpiresSoon
+        exp_alerts:
+          - exp_labels: {cluster: a, kind: token, name: ci, severity: warning}
+            exp_annotations:
+              summary: The token credential ci expires soon
+              description: Calls that depend on it will be rejected.
+              runbook_url: docs/runbooks/CredentialExpiresSoon.md
+          - exp_labels: {cluster: a, kind: authority, name: root, severity: warning}
+            exp_annotations:
+              summary: The authority credential root expires soon
+              description: Calls that depend on it will be rejected.
+              runbook_url: docs/runbooks/CredentialExpiresSoon.md

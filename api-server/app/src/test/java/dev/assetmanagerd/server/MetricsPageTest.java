@@ -44,6 +44,7 @@ class MetricsPageTest {
       Set.of(
           "assetmanager_vm_pending_age_seconds",
           "assetmanager_vms_pending",
+          "assetmanager_credential_expiry_timestamp_seconds",
           "assetmanager_raft_follower_lag_entries",
           "assetmanager_tls_certificate_expiry_timestamp_seconds",
           "assetmanager_tls_certificate_lifetime_seconds");

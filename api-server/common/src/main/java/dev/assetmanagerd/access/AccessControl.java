@@ -1,5 +1,6 @@
 package dev.assetmanagerd.access;
 
+import java.util.stream.Stream;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.process.LineLimit;
@@ -48,6 +49,11 @@ public final class AccessControl implements ServerInterceptor {
   public AccessControl(Callers callers, TokenCallers tokens) {
     this.callers = callers;
     this.tokens = tokens;
+  }
+
+  /** The client certificate and the token that expire next. */
+  public Stream<Expiry> nextExpiries() {
+    return Stream.concat(callers.nextExpiry().stream(), tokens.nextExpiry().stream());
   }
 
   public Revoked revoked() {

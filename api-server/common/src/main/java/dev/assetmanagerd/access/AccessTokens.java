@@ -1,5 +1,8 @@
 package dev.assetmanagerd.access;
 
+import com.google.common.collect.Comparators;
+import java.util.TreeMap;
+import java.util.Map;
 import com.google.common.base.Splitter;
 import com.google.common.hash.HashCode;
 import com.google.common.hash.Hashing;
@@ -116,6 +119,16 @@ public record AccessTokens(List<Entry> entries) {
   /** Whether this program generated the token. Clients may also send other programs' tokens. */
   static boolean isOne(String text) {
     return text.startsWith(PREFIX);
+  }
+
+  /** The next time at which an owner's last valid token expires. */
+  Optional<Expiry> nextExpiry(Instant now) {
+    Map<String, Instant> ends = new TreeMap<>();
+    entries.forEach(entry -> ends.merge(entry.name(), entry.expiry().orElse(Instant.MAX), Comparators::max));
+    return ends.entrySet().stream()
+        .filter(end -> end.getValue().isAfter(now) && end.getValue().isBefore(Instant.MAX))
+        .map(end -> new Expiry("token", end.getKey(), end.getValue()))
+        .min(Expiry.BY_TIME);
   }
 
   /** Finds the owner of a token. Takes the same time whether or not the token is valid. */

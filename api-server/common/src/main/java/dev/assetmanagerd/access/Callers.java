@@ -1,5 +1,7 @@
 package dev.assetmanagerd.access;
 
+import java.time.Duration;
+import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.cache.CacheLoader;
 import com.google.common.cache.LoadingCache;
@@ -35,6 +37,10 @@ public final class Callers {
           .weakKeys()
           .maximumSize(MAX_CERTIFICATES)
           .build(CacheLoader.from(Fingerprints::of));
+
+  /** By the name of the caller, so that a renewed certificate replaces the former one. */
+  private final Cache<String, Expiry> expiries =
+      CacheBuilder.newBuilder().expireAfterWrite(Duration.ofDays(1)).maximumSize(MAX_CERTIFICATES).build();
 
   /**
    * @param nodes whether a certificate is a node's
@@ -85,8 +91,15 @@ public final class Callers {
     roles.addAll(policy.get().roles(called, trustDomain()));
     if (nodes.test(certificate)) {
       roles.add(Role.NODE);
+    } else if (!roles.isEmpty()) {
+      Expiry.of("client", called.first(), certificate).ifPresent(expiry -> expiries.put(expiry.name(), expiry));
     }
     return new Caller(called.first(), roles);
+  }
+
+  /** The first to expire of the certificates with which clients have called in the last day. */
+  Optional<Expiry> nextExpiry() {
+    return expiries.asMap().values().stream().min(Expiry.BY_TIME);
   }
 
   /**

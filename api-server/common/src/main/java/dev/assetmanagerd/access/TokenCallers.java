@@ -78,6 +78,10 @@ public final class TokenCallers {
     return Optional.of(new Caller(Caller.TOKEN + entry.name(), entry.roles()));
   }
 
+  Optional<Expiry> nextExpiry() {
+    return tokens.get().flatMap(all -> all.nextExpiry(clock.instant()));
+  }
+
   private static boolean isLoopback(@Nullable SocketAddress from) {
     return from instanceof InetSocketAddress internet
         && internet.getAddress() != null

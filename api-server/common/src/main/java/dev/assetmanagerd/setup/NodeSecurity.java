@@ -1,5 +1,7 @@
 package dev.assetmanagerd.setup;
 
+import dev.assetmanagerd.telemetry.Metrics;
+import dev.assetmanagerd.access.Expiry;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.ClientTlsConfig;
 import dev.assetmanagerd.access.AccessControl;
@@ -230,6 +232,12 @@ public final class NodeSecurity implements AutoCloseable {
   /** The node's current certificate; empty if TLS is disabled. */
   public Optional<TlsIdentity> identity() {
     return tls.map(NodeTls::identity);
+  }
+
+  /** Shows when certificates and tokens expire. */
+  public void registerMetrics(Metrics metrics) {
+    identity().ifPresent(any -> metrics.certificate(this::identity));
+    metrics.expiries(() -> Stream.concat(identity().flatMap(Expiry::ofAuthority).stream(), access().nextExpiries()));
   }
 
   /** Why other nodes would refuse this one's certificate; empty if they would not. */

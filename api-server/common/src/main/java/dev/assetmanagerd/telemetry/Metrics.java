@@ -1,5 +1,8 @@
 package dev.assetmanagerd.telemetry;
 
+import io.prometheus.metrics.core.metrics.GaugeWithCallback;
+import java.util.stream.Stream;
+import dev.assetmanagerd.access.Expiry;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.MediaType;
@@ -95,6 +98,16 @@ public final class Metrics implements AutoCloseable {
         "assetmanager_tls_certificate_lifetime_seconds",
         "How long it is valid in all, from its beginning",
         () -> identity.get().map(own -> (double) own.lifetime().toSeconds()).orElse(Double.NaN));
+  }
+
+  /** Shows when other credentials expire. */
+  public void expiries(Supplier<Stream<Expiry>> next) {
+    GaugeWithCallback.builder()
+        .name("assetmanager_credential_expiry_timestamp_seconds")
+        .help("When the next credential of each kind expires")
+        .labelNames("kind", "name")
+        .callback(gauge -> next.get().forEach(one -> gauge.call((double) one.time().getEpochSecond(), one.kind(), one.name())))
+        .register(registry.getPrometheusRegistry());
   }
 
   /** Measures all calls of the services that it wraps. */

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.setup;
 
+import dev.assetmanagerd.process.Capabilities;
+import dev.assetmanagerd.telemetry.Meters;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import java.util.Map;
+import java.util.ArrayList;
 import dev.assetmanagerd.host.prepare.PrepareOptions;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.Placement;
@@ -27,15 +32,19 @@ public final class PrepareRoots {
    * Checks that files can be placed below every configured directory, and logs how.
    *
    * @param sourceDirectories one on each file system from which files are placed
+   * @return the roots that exist and work
    */
-  public static void check(
+  @CanIgnoreReturnValue
+  public static List<RootReport.Usable> check(
       Placement placement, List<Path> sourceDirectories, PrepareOptions options)
       throws StartException {
     FileAccess access = options.access();
+    List<RootReport.Usable> roots = new ArrayList<>();
     for (Path sourceDirectory : sourceDirectories) {
       for (RootReport report : placement.probe(sourceDirectory, access)) {
         if (report instanceof RootReport.Usable usable) {
           logMethods(usable, sourceDirectory, options.ahead());
+          roots.add(usable);
         } else if (report instanceof RootReport.Missing missing) {
           log.info("PREPARE_ROOTS: {} does not exist; it is created at first use", missing.root());
         } else if (report instanceof RootReport.Unusable unusable) {
@@ -43,6 +52,16 @@ public final class PrepareRoots {
         }
       }
     }
+    return roots;
+  }
+
+  /** Shows which ways to avoid copying work for an agent in all these roots. */
+  public static void registerShortcuts(List<RootReport.Usable> roots, Meters meters) {
+    Map.of(
+            "links", !roots.isEmpty() && roots.stream().allMatch(root -> root.readOnly() == PlacementMethod.LINKED),
+            "reflinks", !roots.isEmpty() && roots.stream().allMatch(root -> root.writable() != PlacementMethod.COPIED),
+            "kept_disks", Capabilities.canLease(Path.of("/proc/self")))
+        .forEach((shortcut, works) -> meters.gauge("assetmanager_agent_shortcut_available", "Whether this way to avoid copying worked at the start", () -> works ? 1 : 0, "shortcut", shortcut));
   }
 
   private static void logMethods(RootReport.Usable root, Path sourceDirectory, int ahead) {

@@ -73,7 +73,7 @@ record NodeResources(
     Placement placement = new Placement(config.prepareRoots(), Clock.systemUTC(), copies);
     PrepareRoots.check(placement, NodeCache.placedFrom(config, store), config.prepare());
     BlobStoreProbe probe = parts.add(new BlobStoreProbe(store, stores::problem, System::nanoTime));
-    security.identity().ifPresent(any -> metrics.certificate(security::identity));
+    security.registerMetrics(metrics);
 
     metrics
         .meters()
