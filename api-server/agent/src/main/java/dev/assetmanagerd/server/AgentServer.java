@@ -256,7 +256,9 @@ final class AgentServer implements DaemonCommand.Running {
       throw new StartException("AGENT_DIR: cannot read the snapshots of this host: " + e, e);
     }
     if (!scratch) { // operators would take its lines in the log for those of their own roots
-      PrepareRoots.registerShortcuts(PrepareRoots.check(placement, List.of(settings.cache().directory()), config.prepare()), metrics.meters());
+      PrepareRoots.registerShortcuts(
+          PrepareRoots.check(placement, List.of(settings.cache().directory()), config.prepare()),
+          metrics.meters());
     }
     Map<String, Path> volumes = new LinkedHashMap<>(Map.of("cache", settings.cache().directory()));
     config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));

@@ -1,10 +1,5 @@
 package dev.assetmanagerd.server;
 
-import io.grpc.StatusRuntimeException;
-import dev.assetmanagerd.telemetry.Tracing;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.cluster.peer.PeerChannel;
 import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
@@ -24,16 +19,21 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.peer.PeerChannel;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.IncomingBlob;
+import dev.assetmanagerd.telemetry.Tracing;
 import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -69,7 +69,10 @@ final class AgentWarmUp {
     try (Closing parts = new Closing()) {
       Path directory = Files.createTempDirectory("assetmanagerd-warm-up").toRealPath();
       parts.add(() -> MoreFiles.deleteRecursively(directory, RecursiveDeleteOption.ALLOW_INSECURE));
-      AgentServer agent = parts.add(AgentServer.scratch(config(directory, startNode(HttpServers.plain(FREE_PORT), parts))));
+      AgentServer agent =
+          parts.add(
+              AgentServer.scratch(
+                  config(directory, startNode(HttpServers.plain(FREE_PORT), parts))));
       try (IncomingBlob blob = agent.cache().incoming(BYTES.length).orElseThrow()) {
         Files.write(blob.file(), BYTES);
         blob.adopt(DIGEST);
@@ -97,7 +100,10 @@ final class AgentWarmUp {
       NodeSecurity security = parts.add(NodeSecurity.open(config));
       int port = startNode(HttpServers.secured(FREE_PORT, security), parts);
       PeerChannel channel = parts.add(new PeerChannel("127.0.0.1:" + port, security.toAgents()));
-      var unused = AgentServiceGrpc.newBlockingStub(channel.reconnected()).withDeadline(Deadlines.after(TIMEOUT)).ping(PingRequest.getDefaultInstance());
+      var unused =
+          AgentServiceGrpc.newBlockingStub(channel.reconnected())
+              .withDeadline(Deadlines.after(TIMEOUT))
+              .ping(PingRequest.getDefaultInstance());
     } catch (StatusRuntimeException e) {
       log.info("the warm-up of TLS ends early: {}", e.toString());
     }

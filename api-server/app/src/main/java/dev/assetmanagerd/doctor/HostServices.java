@@ -117,17 +117,14 @@ final class HostServices {
     }
     String said = ended.printed().strip();
     return List.of(
-            ended.exitCode() == ExitCodes.USAGE
-                ? Finding.problem(
-                    "configuration",
-                    said,
-                    "correct the configuration; to find its files, run: systemctl cat "
-                        + unit.name())
-                : Finding.problem(
-                    "service",
-                    "the checks ended with exit code %d. %s"
-                        .formatted(ended.exitCode(), said)
-                        .strip(),
-                    "check that the unit's user, files and directories exist; the reason is in: journalctl -n 20"));
+        ended.exitCode() == ExitCodes.USAGE
+            ? Finding.problem(
+                "configuration",
+                said,
+                "correct the configuration; to find its files, run: systemctl cat " + unit.name())
+            : Finding.problem(
+                "service",
+                "the checks ended with exit code %d. %s".formatted(ended.exitCode(), said).strip(),
+                "check that the unit's user, files and directories exist; the reason is in: journalctl -n 20"));
   }
 }

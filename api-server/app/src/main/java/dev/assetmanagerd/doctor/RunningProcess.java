@@ -15,8 +15,9 @@ final class RunningProcess {
   private RunningProcess() {}
 
   /**
+   * Finds nothing if the service does not run.
+   *
    * @param process its directory in {@code /proc}
-   * @return nothing if it does not run
    */
   static List<Finding> examine(String unit, Path process) {
     boolean isAgent = unit.equals(DependentUnits.AGENT_SERVICE);

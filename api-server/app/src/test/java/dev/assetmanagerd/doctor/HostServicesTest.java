@@ -130,9 +130,13 @@ class HostServicesTest {
     Process process = new ProcessBuilder(java.toString()).start();
     try {
       Path proc = Path.of("/proc/" + process.pid());
-      assertThat(RunningProcess.examine(NODE, proc)).extracting(Finding::result).containsExactly(Finding.Result.ok);
+      assertThat(RunningProcess.examine(NODE, proc))
+          .extracting(Finding::result)
+          .containsExactly(Finding.Result.ok);
       Files.delete(java);
-      assertThat(RunningProcess.examine(NODE, proc)).extracting(Finding::result).containsExactly(Finding.Result.warning);
+      assertThat(RunningProcess.examine(NODE, proc))
+          .extracting(Finding::result)
+          .containsExactly(Finding.Result.warning);
     } finally {
       process.destroyForcibly();
     }
@@ -142,7 +146,9 @@ class HostServicesTest {
   void anAgentWithoutCapLeaseIsReported() throws Exception {
     Files.createSymbolicLink(directory.resolve("exe"), Path.of("java"));
     Files.writeString(directory.resolve("status"), "CapEff:\t000000001000000b\n");
-    assertThat(RunningProcess.examine(AGENT, directory)).extracting(Finding::result).containsOnly(Finding.Result.ok);
+    assertThat(RunningProcess.examine(AGENT, directory))
+        .extracting(Finding::result)
+        .containsOnly(Finding.Result.ok);
     Files.writeString(directory.resolve("status"), "CapEff:\t000000000000000b\n");
     assertThat(RunningProcess.examine(AGENT, directory).get(1).advice()).contains("restart");
   }

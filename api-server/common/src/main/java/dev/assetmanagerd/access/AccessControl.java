@@ -1,6 +1,5 @@
 package dev.assetmanagerd.access;
 
-import java.util.stream.Stream;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.process.LineLimit;
@@ -20,6 +19,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 

@@ -1,9 +1,7 @@
 package dev.assetmanagerd.access;
 
-import com.google.common.collect.Comparators;
-import java.util.TreeMap;
-import java.util.Map;
 import com.google.common.base.Splitter;
+import com.google.common.collect.Comparators;
 import com.google.common.hash.HashCode;
 import com.google.common.hash.Hashing;
 import com.google.common.io.BaseEncoding;
@@ -13,8 +11,10 @@ import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -124,7 +124,8 @@ public record AccessTokens(List<Entry> entries) {
   /** The next time at which an owner's last valid token expires. */
   Optional<Expiry> nextExpiry(Instant now) {
     Map<String, Instant> ends = new TreeMap<>();
-    entries.forEach(entry -> ends.merge(entry.name(), entry.expiry().orElse(Instant.MAX), Comparators::max));
+    entries.forEach(
+        entry -> ends.merge(entry.name(), entry.expiry().orElse(Instant.MAX), Comparators::max));
     return ends.entrySet().stream()
         .filter(end -> end.getValue().isAfter(now) && end.getValue().isBefore(Instant.MAX))
         .map(end -> new Expiry("token", end.getKey(), end.getValue()))

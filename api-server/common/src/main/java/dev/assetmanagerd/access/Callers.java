@@ -1,6 +1,5 @@
 package dev.assetmanagerd.access;
 
-import java.time.Duration;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.cache.CacheLoader;
@@ -8,6 +7,7 @@ import com.google.common.cache.LoadingCache;
 import dev.assetmanagerd.tls.Fingerprints;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -40,7 +40,10 @@ public final class Callers {
 
   /** By the name of the caller, so that a renewed certificate replaces the former one. */
   private final Cache<String, Expiry> expiries =
-      CacheBuilder.newBuilder().expireAfterWrite(Duration.ofDays(1)).maximumSize(MAX_CERTIFICATES).build();
+      CacheBuilder.newBuilder()
+          .expireAfterWrite(Duration.ofDays(1))
+          .maximumSize(MAX_CERTIFICATES)
+          .build();
 
   /**
    * @param nodes whether a certificate is a node's
@@ -92,7 +95,8 @@ public final class Callers {
     if (nodes.test(certificate)) {
       roles.add(Role.NODE);
     } else if (!roles.isEmpty()) {
-      Expiry.of("client", called.first(), certificate).ifPresent(expiry -> expiries.put(expiry.name(), expiry));
+      Expiry.of("client", called.first(), certificate)
+          .ifPresent(expiry -> expiries.put(expiry.name(), expiry));
     }
     return new Caller(called.first(), roles);
   }

@@ -1,10 +1,9 @@
 package dev.assetmanagerd.setup;
 
-import dev.assetmanagerd.telemetry.Metrics;
-import dev.assetmanagerd.access.Expiry;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.ClientTlsConfig;
 import dev.assetmanagerd.access.AccessControl;
+import dev.assetmanagerd.access.Expiry;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.HostPort;
@@ -13,6 +12,7 @@ import dev.assetmanagerd.config.Option;
 import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.config.TlsMode;
 import dev.assetmanagerd.config.TlsOptions;
+import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.FileTlsIdentity;
 import dev.assetmanagerd.tls.NodeTls;
@@ -237,7 +237,10 @@ public final class NodeSecurity implements AutoCloseable {
   /** Shows when certificates and tokens expire. */
   public void registerMetrics(Metrics metrics) {
     identity().ifPresent(any -> metrics.certificate(this::identity));
-    metrics.expiries(() -> Stream.concat(identity().flatMap(Expiry::ofAuthority).stream(), access().nextExpiries()));
+    metrics.expiries(
+        () ->
+            Stream.concat(
+                identity().flatMap(Expiry::ofAuthority).stream(), access().nextExpiries()));
   }
 
   /** Why other nodes would refuse this one's certificate; empty if they would not. */

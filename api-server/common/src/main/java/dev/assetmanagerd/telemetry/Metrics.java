@@ -1,12 +1,10 @@
 package dev.assetmanagerd.telemetry;
 
-import io.prometheus.metrics.core.metrics.GaugeWithCallback;
-import java.util.stream.Stream;
-import dev.assetmanagerd.access.Expiry;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.server.HttpService;
+import dev.assetmanagerd.access.Expiry;
 import dev.assetmanagerd.node.v1.WriteCounters;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ServerInterceptor;
@@ -14,6 +12,7 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -25,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 
 /**
  * The metrics of a node, and the page that shows them.
@@ -106,7 +106,13 @@ public final class Metrics implements AutoCloseable {
         .name("assetmanager_credential_expiry_timestamp_seconds")
         .help("When the next credential of each kind expires")
         .labelNames("kind", "name")
-        .callback(gauge -> next.get().forEach(one -> gauge.call((double) one.time().getEpochSecond(), one.kind(), one.name())))
+        .callback(
+            gauge ->
+                next.get()
+                    .forEach(
+                        one ->
+                            gauge.call(
+                                (double) one.time().getEpochSecond(), one.kind(), one.name())))
         .register(registry.getPrometheusRegistry());
   }
 

@@ -56,14 +56,16 @@ class AccessTokensTest {
 
   @Test
   void theNextExpirySkipsTokensThatHaveExpiredOrHaveASuccessor() {
-    AccessTokens tokens = AccessTokens.parse(
-        """
+    AccessTokens tokens =
+        AccessTokens.parse(
+            """
         expired HASH reader 2020-01-01T00:00:00Z
         renewed HASH reader 2031-01-01T00:00:00Z
         renewed HASH reader
         later HASH reader 2033-01-01T00:00:00Z
         next HASH reader 2032-01-01T00:00:00Z
-        """.replace("HASH", "0".repeat(64)));
+        """
+                .replace("HASH", "0".repeat(64)));
 
     assertThat(tokens.nextExpiry(Instant.parse("2030-01-01T00:00:00Z")))
         .contains(new Expiry("token", "next", Instant.parse("2032-01-01T00:00:00Z")));

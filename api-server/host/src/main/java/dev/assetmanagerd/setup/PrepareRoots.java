@@ -1,19 +1,19 @@
 package dev.assetmanagerd.setup;
 
-import dev.assetmanagerd.process.Capabilities;
-import dev.assetmanagerd.telemetry.Meters;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import java.util.Map;
-import java.util.ArrayList;
 import dev.assetmanagerd.host.prepare.PrepareOptions;
+import dev.assetmanagerd.process.Capabilities;
 import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import dev.assetmanagerd.storage.place.PlacementMethod;
 import dev.assetmanagerd.storage.place.RootReport;
+import dev.assetmanagerd.telemetry.Meters;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,10 +58,21 @@ public final class PrepareRoots {
   /** Shows which ways to avoid copying work for an agent in all these roots. */
   public static void registerShortcuts(List<RootReport.Usable> roots, Meters meters) {
     Map.of(
-            "links", !roots.isEmpty() && roots.stream().allMatch(root -> root.readOnly() == PlacementMethod.LINKED),
-            "reflinks", !roots.isEmpty() && roots.stream().allMatch(root -> root.writable() != PlacementMethod.COPIED),
+            "links",
+                !roots.isEmpty()
+                    && roots.stream().allMatch(root -> root.readOnly() == PlacementMethod.LINKED),
+            "reflinks",
+                !roots.isEmpty()
+                    && roots.stream().allMatch(root -> root.writable() != PlacementMethod.COPIED),
             "kept_disks", Capabilities.canLease(Path.of("/proc/self")))
-        .forEach((shortcut, works) -> meters.gauge("assetmanager_agent_shortcut_available", "Whether this way to avoid copying worked at the start", () -> works ? 1 : 0, "shortcut", shortcut));
+        .forEach(
+            (shortcut, works) ->
+                meters.gauge(
+                    "assetmanager_agent_shortcut_available",
+                    "Whether this way to avoid copying worked at the start",
+                    () -> works ? 1 : 0,
+                    "shortcut",
+                    shortcut));
   }
 
   private static void logMethods(RootReport.Usable root, Path sourceDirectory, int ahead) {

@@ -1,8 +1,5 @@
 package dev.assetmanagerd.cli.cluster;
 
-import java.util.Optional;
-import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
@@ -17,9 +14,12 @@ import dev.assetmanagerd.cluster.v1.SetLogLevelRequest;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
+import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -71,15 +71,27 @@ public final class ClusterCommands {
         "This cannot be undone: an older program cannot start with the cluster's data afterwards."
       })
   static final class UpgradeCommand extends RemoteCommand {
-    @Option(names = "--check-agents", description = "Fails if an agent runs an older release than the nodes. Default: only warns.")
+    @Option(
+        names = "--check-agents",
+        description =
+            "Fails if an agent runs an older release than the nodes. Default: only warns.")
     private boolean checkAgents;
 
     @Override
     protected int run(NodeClient client) {
-      Optional<String> olderAgents = VersionRules.olderAgents(ClusterView.readStatus(client).getNodesList(),
-          () -> client.read(PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance()).getAgentsList());
+      Optional<String> olderAgents =
+          VersionRules.olderAgents(
+              ClusterView.readStatus(client).getNodesList(),
+              () ->
+                  client
+                      .read(
+                          PrefetchServiceGrpc.getListHostsMethod(),
+                          ListHostsRequest.getDefaultInstance())
+                      .getAgentsList());
       if (checkAgents && olderAgents.isPresent()) {
-        throw new CallFailedException(Status.Code.FAILED_PRECONDITION, "the format level was not raised, because " + olderAgents.get());
+        throw new CallFailedException(
+            Status.Code.FAILED_PRECONDITION,
+            "the format level was not raised, because " + olderAgents.get());
       }
       warn(olderAgents.stream().toList());
       var response =

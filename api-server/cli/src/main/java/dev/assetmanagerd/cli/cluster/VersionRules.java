@@ -1,9 +1,8 @@
 package dev.assetmanagerd.cli.cluster;
 
-import java.util.function.Supplier;
-import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.prefetch.v1.Agent;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -11,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -46,19 +46,29 @@ final class VersionRules {
 
   /** Names the agents of an older release than all nodes, if the format level can be raised. */
   static Optional<String> olderAgents(List<NodeStatus> nodes, Supplier<List<Agent>> agents) {
-    List<ReleaseNumber> releases = nodes.stream().flatMap(node -> ReleaseNumber.of(node.getVersion()).stream()).toList();
-    if (releases.isEmpty() || nodes.stream().anyMatch(node -> node.getFormatLevel() >= node.getFormatLevelMax() && !node.getVersion().isEmpty())) {
+    List<ReleaseNumber> releases =
+        nodes.stream().flatMap(node -> ReleaseNumber.of(node.getVersion()).stream()).toList();
+    if (releases.isEmpty()
+        || nodes.stream()
+            .anyMatch(
+                node ->
+                    node.getFormatLevel() >= node.getFormatLevelMax()
+                        && !node.getVersion().isEmpty())) {
       return Optional.empty();
     }
     Map<String, List<String>> older = new TreeMap<>();
     for (Agent agent : agents.get()) {
-      if (ReleaseNumber.of(agent.getVersion()).filter(its -> releases.stream().allMatch(its::isBefore)).isPresent()) {
+      if (ReleaseNumber.of(agent.getVersion())
+          .filter(its -> releases.stream().allMatch(its::isBefore))
+          .isPresent()) {
         older.computeIfAbsent(agent.getVersion(), version -> new ArrayList<>()).add(agent.getId());
       }
     }
     return older.isEmpty()
         ? Optional.empty()
-        : Optional.of("agents of an older release may be unable to resume VMs at the new level; upgrade these: " + listed(older));
+        : Optional.of(
+            "agents of an older release may be unable to resume VMs at the new level; upgrade these: "
+                + listed(older));
   }
 
   private static Finding versions(Map<String, List<String>> byVersion) {
