@@ -56,6 +56,20 @@
                 <!-- Files of earlier builds have other names, and would stay. -->
                 <delete dir="${root}"/>
                 <delete dir="${project.build.directory}" includes="*.deb,*.changes,*.tar.gz"/>
+                <!-- Debian wants a changelog in its own format. -->
+                <exec executable="date" outputproperty="date" logError="true">
+                  <arg line="-u -R -d ${project.build.outputTimestamp}"/>
+                </exec>
+                <copy file="${project.basedir}/src/deb/changelog" todir="${project.build.directory}" overwrite="true">
+                  <filterset>
+                    <filter token="VERSION" value="${printed}"/>
+                    <filter token="DATE" value="${date}"/>
+                  </filterset>
+                </copy>
+                <exec executable="gzip" dir="${project.build.directory}" failonerror="true">
+                  <arg line="-9 -n -f changelog"/>
+                </exec>
+                <move file="${project.build.directory}/changelog.gz" todir="${root}/usr/share/doc/assetmanagerd"/>
               </target>
             </configuration>
           </execution>
