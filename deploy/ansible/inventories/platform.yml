@@ -14,11 +14,12 @@ all:
     assetmanagerd_cluster_id: prod
     assetmanagerd_package_file: files/assetmanagerd.deb
     assetmanagerd_tls_mode: managed
-    assetmanagerd_s3_access_key_id: "{{ lookup('env', 'AWS_ACCESS_KEY_ID') }}"
-    assetmanagerd_s3_secret_access_key: "{{ lookup('env', 'AWS_SECRET_ACCESS_KEY') }}"
+    assetmanagerd_s3_access_key_id: "{{ lookup('env', 'AWS_ACCESS_KEY_ID') or undef('AWS_ACCESS_KEY_ID is not set') }}"
+    assetmanagerd_s3_secret_access_key: "{{ lookup('env', 'AWS_SECRET_ACCESS_KEY') or undef('AWS_SECRET_ACCESS_KEY is not set') }}"
     assetmanagerd_extra_packages: [busybox-static]  # for the init of container images
     assetmanagerd_allow_snapshots: true
     assetmanagerd_agent_orchestrator_group: orchestrator  # only its users get VMs
+    assetmanagerd_expose_metrics: true
     assetmanagerd_config:
       STORAGE_BACKEND: s3
       S3_BUCKET: my-vm-assets

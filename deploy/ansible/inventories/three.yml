@@ -1,4 +1,3 @@
----
 # Three nodes with blobs on NFS, and agents on two VM hosts, one of which is also a node.
 assetmanagerd:
   hosts:
@@ -14,6 +13,7 @@ all:
     assetmanagerd_cluster_id: prod
     assetmanagerd_package_file: files/assetmanagerd.deb
     assetmanagerd_tls_mode: managed
+    assetmanagerd_expose_metrics: true
     assetmanagerd_config:
       STORAGE_BACKEND: nfs
       NFS_PATH: /mnt/vm-assets

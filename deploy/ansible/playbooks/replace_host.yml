@@ -23,16 +23,6 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: preflight
 
-    - name: Install the package
-      ansible.builtin.import_role:
-        name: assetmanagerd.cluster.assetmanagerd
-        tasks_from: install
-
-    - name: Configure the node
-      ansible.builtin.import_role:
-        name: assetmanagerd.cluster.assetmanagerd
-        tasks_from: configure
-
     - name: Take the place of the lost node
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
@@ -56,3 +46,13 @@
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_agent
+
+- name: Finish the replacement
+  hosts: "{{ assetmanagerd_new_host | default('none') }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Finish the replacement
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: replaced

@@ -28,6 +28,8 @@
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: install
+      vars:
+        assetmanagerd__restores: true
 
     - name: Configure the node
       ansible.builtin.import_role:

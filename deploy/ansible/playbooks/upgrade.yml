@@ -1,7 +1,7 @@
 ---
 # Gives each node the package and the configuration that are wanted, one at a time: those that are not ready first, the leader last.
-# Then the same for the agents. Stops at the first that is not well.
-- name: Put the nodes in order
+# Then the same for the agents. Checks all hosts first, skips dead VM hosts, and stops at the first host that is not well.
+- name: Check the nodes, and put them in order
   hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}"
   become: true
   any_errors_fatal: true
@@ -13,10 +13,33 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: dependents
 
+    - name: Ask whether the node runs
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: running
+
+    - name: Try the package and the options
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: check
+      vars:
+        assetmanagerd__installs: true
+
     - name: Put the leader last
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: order
+
+- name: Check the agents
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
+  become: true
+  max_fail_percentage: 0
+  gather_facts: false
+  tasks:
+    - name: Check the agent
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd_agent
+        tasks_from: before_upgrade
 
 - name: Upgrade one node after the other
   # Ansible warns of groups that do not exist.
@@ -54,7 +77,7 @@
 
 # After the nodes, which have to know agents. One goes first, so that a bad package or option stops the VM starts of one host only.
 - name: Upgrade the agents
-  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
+  hosts: "{{ 'assetmanagerd_checked_agents' if 'assetmanagerd_checked_agents' in groups else '!all' }}"
   become: true
   serial: [1, 25%]
   max_fail_percentage: 0
@@ -64,3 +87,14 @@
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd_agent
         tasks_from: upgrade
+
+- name: Name the hosts that were skipped
+  hosts: "{{ assetmanagerd_agent_group | default('assetmanagerd_agent' if 'assetmanagerd_agent' in groups else '!all') }}"
+  gather_facts: false
+  tasks:
+    - name: See that the host was reached
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }} was not reached, and keeps its former program and options; all other hosts are done.
+          Repeat this with --limit {{ inventory_hostname }} when it is back.
+      when: assetmanagerd__ping.unreachable | default(false)

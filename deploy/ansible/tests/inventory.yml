@@ -2,7 +2,7 @@
 # What the examples need on hosts that are containers on one small machine.
 all:
   vars:
-    ansible_user: root
+    ansible_user: deploy
     ansible_python_interpreter: /usr/bin/python3
     assetmanagerd_require_clock_sync: false
     assetmanagerd_min_free_bytes: 1073741824
@@ -11,7 +11,7 @@ all:
 # Their share is no NFS.
 sharing:
   hosts:
-    n[1:4]:
+    n[1:5]:
   vars:
     assetmanagerd_config:
       LOCAL_STORAGE_PATH: /mnt/vm-assets

@@ -15,15 +15,17 @@ step_watchdog() {
 }
 
 step_replace_host() {
-  step "replace_host: a host is lost, and a bare one takes its place"
-  "$here/hosts" crash 3
-  "$here/hosts" new 3
-  await_ssh 3
-  begin=$SECONDS
-  play replace_host -e assetmanagerd_new_host=n3 "${upgrade[@]}"
-  echo "replaced in $((SECONDS - begin)) s"
+  step "replace_host: a host is lost, and a bare one takes its place in spite of two failed runs"
+  local options=(-e assetmanagerd_new_host=n3 "${upgrade[@]}")
+  bare_host 3
+  rejected 3 replace_host "The package is too old" "${options[@]}" -e assetmanagerd_package_file=files/older.deb
+  cli 1 cluster members -o json | grep '"n3"' || fail "the member was removed"
+  # The preflight does not try the options of the node's JVM.
+  refused replace_host "n3 is not ready" "${options[@]}" -e assetmanagerd_java_options=-XX:+Misspelled
+  play replace_host "${options[@]}"
+  rejected 3 replace_host "has a node with data" "${options[@]}"
   as_in_the_inventory
-  on 3 systemctl is-active assetmanagerd-proxy
+  [[ ! -e $WORK/more.yml ]] || on 3 systemctl is-active assetmanagerd-proxy
 }
 
 step_restore() {

@@ -40,6 +40,25 @@ begin_vms() {
   more_vms
 }
 
+begin_metald() { # on host 5
+  on_stdin 5 'cat >/root/metald' <"$here/metald"
+  on 5 python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald5.log" 2>&1 &
+  metald_client=$!
+  await has_vms 5 4
+}
+
+end_metald() {
+  await has_vms 5 $(($(vms_of 5) + 4))
+  on 5 pkill -TERM -f /root/metald
+  wait "$metald_client" || fail "calls failed: $(grep -v '^started' "$WORK/metald5.log")"
+  tail -n 1 "$WORK/metald5.log"
+}
+
+runs_next_package() { # HOST UNIT
+  on "$1" "ls -l /proc/$(property "$1" "$2" MainPID)/fd" | grep -e -next.jar >/dev/null || fail "$2 on host $1 runs the former program"
+  ! on "$1" journalctl --unit "$2" | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' || fail "$2 on host $1 missed its jars"
+}
+
 step_dependents() {
   step "upgrade and restore stop nothing while a unit would stop with a node"
   for host in 1 2 4; do metald "$host" Wants; done
@@ -71,9 +90,8 @@ step_upgrade() {
   ! grep 'a call may fail' "$WORK/upgrade.log" || fail "an agent has accepted connections while it stopped"
   grep -q 'Waiting for assetmanagerd-classes' "$WORK/upgrade.log" || fail "upgrade does not say what it waits for"
   for host in 1 5; do
-    on "$host" "ls -l /proc/$(property "$host" assetmanagerd-agent MainPID)/fd" | grep -e -next.jar >/dev/null || fail "host $host runs the former agent"
+    runs_next_package "$host" assetmanagerd-agent
     on "$host" "grep -q '/agent-.*[.]jsa' /proc/$(property "$host" assetmanagerd-agent MainPID)/maps" || fail "the agent of host $host has no class archive"
-    on "$host" journalctl --unit assetmanagerd-agent | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' && fail "an agent missed its jars"
     more_vms
     on "$host" systemctl restart assetmanagerd-agent
   done
@@ -84,7 +102,7 @@ step_upgrade() {
   for host in 1 2 3 4; do
     [[ $(on "$host" assetmanagerd version) == "assetmanagerd $version" ]] || [[ -z $newer ]] || fail "n$host does not have $version"
     before_the_stop "$host" /var/lib/dpkg/info/assetmanagerd.list || fail "n$host was stopped before it had its package"
-    on "$host" journalctl --unit assetmanagerd | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' && fail "n$host missed its jars"
+    runs_next_package "$host" assetmanagerd
   done
   before_the_stop 1 '/var/cache/assetmanagerd/classes-*.jsa' || fail "n1 was stopped before it had its class archive"
   on 1 "grep -qa '[.]jsa' /proc/$(property 1 assetmanagerd MainPID)/cmdline" || fail "n1 has started without the archive"
@@ -113,11 +131,8 @@ step_doctor() {
 
 step_agent_handover() {
   step "a client like metald, while its agent's new process needs 20 s, cannot start, and cannot reach the cluster"
-  local client playbook before paused=/srv/assetmanagerd/paused options=("${upgrade[@]}" --limit vm1)
-  on_stdin 5 'cat >/root/metald' <"$here/metald"
-  on 5 python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald5.log" 2>&1 &
-  client=$!
-  await has_vms 5 10
+  local playbook before paused=/srv/assetmanagerd/paused options=("${upgrade[@]}" --limit vm1)
+  begin_metald
 
   # The JVM creates this file, and waits until it is gone.
   before=$(property 5 assetmanagerd-agent MainPID)
@@ -140,9 +155,7 @@ step_agent_handover() {
   play upgrade "${options[@]}"
   await on 5 test ! -e "/proc/$before"
   await has_vms 5 $(($(vms_of 5) + 50)) # longer than the watchdog waits
-  on 5 pkill -TERM -f /root/metald
-  wait "$client" || fail "calls failed: $(grep -v '^started' "$WORK/metald5.log")"
-  tail -n 1 "$WORK/metald5.log"
+  end_metald
   [[ $(property 5 assetmanagerd-agent NRestarts) == 0 ]] || fail "systemd has restarted the agent"
   play upgrade "${options[@]}"
   grep -q '^vm1 .*changed=0 ' "$WORK/upgrade.log" || fail "upgrade changed something that was as it should be"

@@ -10,6 +10,7 @@ assetmanagerd_address: "{{ ansible_host | default(inventory_hostname) }}"
 assetmanagerd_api_port: 8083
 assetmanagerd_raft_port: 8084
 assetmanagerd_health_port: 9467
+assetmanagerd_expose_metrics: false
 
 assetmanagerd_package_file: ""
 assetmanagerd_package_version: ""
@@ -45,6 +46,8 @@ assetmanagerd_s3_secret_access_key: ""
 assetmanagerd_min_free_bytes: 10737418240
 assetmanagerd_require_clock_sync: true
 assetmanagerd_allow_copies: false
+assetmanagerd_allow_old_agents: false
+assetmanagerd_check_store: true
 assetmanagerd_ready_timeout: 300
 
 # For the playbooks "backup", "restore" and "replace_host".

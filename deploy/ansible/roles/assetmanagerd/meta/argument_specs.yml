@@ -151,6 +151,18 @@ argument_specs:
         description: Whether the host's clock has to be synchronised.
         type: bool
         default: true
+      assetmanagerd_expose_metrics:
+        type: bool
+        default: false
+        description: Whether nodes and agents serve metrics and health pages on all addresses, instead of loopback.
+      assetmanagerd_check_store:
+        type: bool
+        default: true
+        description: Whether the playbooks stop if a node cannot read its cluster's blob store with the new options.
+      assetmanagerd_allow_old_agents:
+        type: bool
+        default: false
+        description: Whether the playbook format_level continues although agents run an older release.
       assetmanagerd_allow_copies:
         description: Whether a node may start where files can neither be linked nor reflinked from the cache to VM directories.
         type: bool

@@ -104,7 +104,6 @@
   check_mode: false
   when: ansible_diff_mode
 
-# systemd reads the file as it will for the service, and the program says what it thinks of it.
 - name: Write the options of the node
   ansible.builtin.template:
     src: assetmanagerd.env.j2
@@ -112,15 +111,16 @@
     owner: root
     group: assetmanagerd
     mode: "0640"
-    # A node that awaits its upgrade may lack "config check".
-    validate: >-
-      systemd-run --quiet --pipe --wait --collect --property=EnvironmentFile=%s /bin/sh -c
-      'if assetmanagerd config check --help >/dev/null 2>&1; then assetmanagerd config check; else assetmanagerd config print; fi'
   diff: "{{ ansible_diff_mode and assetmanagerd__has_key.rc | default(0) != 0 and 'S3_SECRET_ACCESS_KEY' not in assetmanagerd_config }}"
   notify: Say that a restart is due
   when: not assetmanagerd__bare
 
-# After the options: if they are refused, the former ones keep their paths.
+- name: Choose paths that let the node start while a share hangs
+  assetmanagerd.cluster.sandbox_paths:
+    paths: "{{ assetmanagerd__paths | list }}"
+    keep: ["{{ assetmanagerd_data_dir }}", "{{ assetmanagerd_files_dir }}"]
+  register: assetmanagerd__writable
+
 - name: Let the service write where the node keeps things
   ansible.builtin.template:
     src: paths.conf.j2
@@ -142,7 +142,7 @@
     cmd: >-
       systemd-run --quiet --pipe --wait --collect --uid=assetmanagerd --gid=assetmanagerd
       --property=ProtectSystem=strict --property=AmbientCapabilities=CAP_DAC_OVERRIDE
-      {% for path in ['/srv/assetmanagerd', '/var/lib/assetmanagerd'] + assetmanagerd__paths %}
+      {% for path in ['/srv/assetmanagerd', '/var/lib/assetmanagerd'] + assetmanagerd__writable.paths %}
       --property=ReadWritePaths=-{{ path | quote }}
       {% endfor %}
       /bin/sh -eu

@@ -1,13 +1,20 @@
 ---
+- name: Try the package and the options
+  ansible.builtin.import_tasks: check.yml
+  tags: [preflight, configure]
+
 - name: Get the host ready
   ansible.builtin.import_tasks: host.yml
 
-- name: Find out whether there is something to install
-  ansible.builtin.import_tasks: package.yml
-
 - name: Install the package where no node runs
   ansible.builtin.import_tasks: unpack.yml
-  when: not assetmanagerd__running
+  when: assetmanagerd__other_package and not assetmanagerd__running
+
+- name: Try the options with the first package of the host
+  ansible.builtin.include_tasks:
+    file: check.yml
+    apply: {tags: [install]}
+  when: not assetmanagerd__preflight.installed and not ansible_check_mode
 
 - name: Leave a node that runs with its program
   ansible.builtin.debug:

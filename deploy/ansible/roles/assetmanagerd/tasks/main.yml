@@ -23,10 +23,10 @@
   ansible.builtin.import_tasks: context.yml
   tags: [configure]
 
-- name: Say that backups are off
+- name: Say that no backups are kept elsewhere
   ansible.builtin.debug:
     msg: >-
-      WARNING: no backups are made. If all nodes are lost, only VMs come back from the store, but no images, channels or leases.
+      WARNING: no backups are made outside the blob store.
       Set BACKUP_LOCATION in assetmanagerd_config.
   run_once: true
   when: not assetmanagerd_config.BACKUP_LOCATION | default('') or assetmanagerd_config.BACKUP_INTERVAL | default(1) | string is match('0+[a-z]*$')

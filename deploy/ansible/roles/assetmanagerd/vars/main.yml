@@ -27,12 +27,22 @@ assetmanagerd__other_endpoints: >-
   {{ its.assetmanagerd_address | default(its.ansible_host | default(host)) }}:{{ assetmanagerd_api_port }}{{ '' if loop.last else ',' }}{%- endfor -%}
 
 assetmanagerd__package_name: "assetmanagerd{{ (assetmanagerd_package_version | length > 0) | ternary('=' ~ assetmanagerd_package_version, '') }}"
-assetmanagerd__other_package: "{{ assetmanagerd__package is changed or assetmanagerd__contents is changed }}"
+assetmanagerd__package_copy: /var/cache/assetmanagerd/{{ 'dry-run' if ansible_check_mode else 'assetmanagerd' }}.deb
+
+# For tasks/check.yml, and from it.
+assetmanagerd__of_node: true
+assetmanagerd__installs: "{{ not assetmanagerd__running }}"
+assetmanagerd__secrets:
+  s3-access-key-id: "{{ assetmanagerd_s3_access_key_id }}"
+  s3-secret-access-key: "{{ assetmanagerd_s3_secret_access_key }}"
+  next-store.env: "{{ lookup('ansible.builtin.template', 'next-store.env.j2') if assetmanagerd_next_store else '' }}"
+assetmanagerd__other_package: "{{ assetmanagerd__preflight.other_package }}"
 
 assetmanagerd__unit: assetmanagerd.service
 assetmanagerd__etc: /etc/assetmanagerd
 assetmanagerd__env_file: "{{ assetmanagerd__etc }}/assetmanagerd.env"
 assetmanagerd__next_store_file: "{{ assetmanagerd__etc }}/secrets/next-store.env"
+assetmanagerd__replacing_file: "{{ assetmanagerd__etc }}/replacing"
 assetmanagerd__paths_file: /etc/systemd/system/assetmanagerd.service.d/paths.conf
 
 # What the node writes to besides the two directories that the package's service may write to. VM directories below /srv that are
@@ -90,7 +100,7 @@ assetmanagerd__cli: "{{ {'ASSETMANAGERD_ENDPOINTS': assetmanagerd__endpoints} | 
 assetmanagerd__lacks_apt: "{{ ansible_check_mode and assetmanagerd__apt | default({}) is changed }}"
 
 # In a dry run on a host without the package there is no user to give files to, and nothing to start.
-assetmanagerd__bare: "{{ ansible_check_mode and (assetmanagerd__package is skipped or (assetmanagerd__package is changed and not assetmanagerd__running)) }}"
+assetmanagerd__bare: "{{ ansible_check_mode and not assetmanagerd__preflight.installed }}"
 
 # The command line, asking the other nodes alone.
 assetmanagerd__others: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINTS': assetmanagerd__other_endpoints}) }}"

@@ -39,7 +39,6 @@
       others: []
       if_new: true
 
-# systemd reads the file as it will for the service, and the program checks it.
 - name: Write the options of the agent
   ansible.builtin.template:
     src: agent.env.j2
@@ -47,9 +46,14 @@
     owner: root
     group: root
     mode: "0640"
-    validate: systemd-run --quiet --pipe --wait --collect --property=EnvironmentFile=%s /usr/bin/assetmanagerd config check
 
-# After the options: if they are refused, the former ones keep their paths.
+- name: Choose paths that let the agent start while a node's share hangs
+  assetmanagerd.cluster.sandbox_paths:
+    paths: "{{ assetmanagerd_agent__hidden | list }}"
+    keep: "{{ (assetmanagerd_agent__options.values() | join(',') ~ ',' ~ assetmanagerd_agent_java_options) | regex_findall('/[^, ]+') }}"
+  register: assetmanagerd_agent__inaccessible
+  when: assetmanagerd_agent__is_node
+
 - name: Let the service write to the cache and the VM directories, and hide a node's files from it
   ansible.builtin.template:
     src: paths.conf.j2

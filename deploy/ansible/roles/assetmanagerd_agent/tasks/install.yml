@@ -4,11 +4,6 @@
     name: assetmanagerd.cluster.assetmanagerd
     tasks_from: host
 
-- name: Compare the package
-  ansible.builtin.import_role:
-    name: assetmanagerd.cluster.assetmanagerd
-    tasks_from: package
-
 # A running agent has its jars open, and goes on with them.
 - name: Install the package
   ansible.builtin.import_role:

@@ -2,6 +2,11 @@
 - name: Look at the host
   ansible.builtin.import_tasks: preflight.yml
 
+# An upgrade has done so before it changed any host.
+- name: Try the package and the options
+  ansible.builtin.include_tasks: check.yml
+  when: not assetmanagerd_agent__upgrade
+
 - name: Install the package on a host that is no node
   ansible.builtin.import_tasks: install.yml
   when: not assetmanagerd_agent__is_node
@@ -27,6 +32,10 @@
 - name: Configure and start the agent
   when: assetmanagerd_agent__unit.stat.exists
   block:
+    - name: Try the options with the first package of the host
+      ansible.builtin.include_tasks: check.yml
+      when: not assetmanagerd__preflight.installed
+
     - name: Configure the agent
       ansible.builtin.import_tasks: configure.yml
 

@@ -1,14 +1,9 @@
 ---
 - name: Look for what is newer than the agent's process
-  ansible.builtin.shell: |
-    started=$(LC_ALL=C TZ=UTC systemctl show --property ExecMainStartTimestamp --value assetmanagerd-agent.service)
-    seconds=$(date --date "${started:-1970-01-01}" +%s)
-    # A dry run may lack one of them.
-    find {{ assetmanagerd_agent__env_file | quote }} {{ assetmanagerd_agent__paths_file | quote }} /var/lib/dpkg/info/assetmanagerd.list \
-      -newermt "@$((seconds + 1))" || true
+  assetmanagerd.cluster.outdated:
+    unit: assetmanagerd-agent.service
+    files: ["{{ assetmanagerd_agent__env_file }}", "{{ assetmanagerd_agent__paths_file }}"]
   register: assetmanagerd_agent__newer
-  changed_when: false
-  check_mode: false
   when: assetmanagerd__running
 
 - name: Say that a restart is due
@@ -69,6 +64,15 @@
         name: assetmanagerd-agent.service
         state: "{{ 'reloaded' if assetmanagerd_agent__replacement.stdout | default('') == 'reloaded' else 'started' }}"
         enabled: true
+
+    # A reload applies the rest of a changed unit, and has shown that the new process works. Calls wait in the socket.
+    - name: Restart the agent to give it new capabilities
+      ansible.builtin.systemd:
+        name: assetmanagerd-agent.service
+        state: restarted
+      when:
+        - assetmanagerd_agent__replacement.stdout | default('') == 'reloaded'
+        - "'capabilities' in assetmanagerd_agent__newer.reasons"
 
     - name: See that the agent works
       ansible.builtin.import_tasks: connected.yml

@@ -34,6 +34,7 @@ assetmanagerd_agent__basics:
   AGENT_NODES: "{{ assetmanagerd_agent__nodes.values() | join(',') }}"
   AGENT_PEER_ADDRESS: "{{ assetmanagerd_address ~ ':' ~ assetmanagerd_agent_peer_port if assetmanagerd_agent_peer_port | int else '' }}"
   OTEL_PROMETHEUS_PORT: "{{ assetmanagerd_agent_health_port }}"
+  OTEL_PROMETHEUS_INTERFACE: "{{ '0.0.0.0' if assetmanagerd_expose_metrics | bool else '' }}"
   CACHE_DIR: "{{ assetmanagerd_files_dir }}/agent-cache"
   PREPARE_ROOTS: "{{ assetmanagerd_files_dir }}/jails"
   TLS_MODE: "{{ assetmanagerd__tls }}"
@@ -76,4 +77,4 @@ assetmanagerd_agent__hidden: >-
      | unique if assetmanagerd_agent__is_node else [] }}
 
 assetmanagerd_agent__upgrade: false
-assetmanagerd_agent__outdated: "{{ assetmanagerd_agent__newer.stdout | default('') | length > 0 }}"
+assetmanagerd_agent__outdated: "{{ assetmanagerd_agent__newer.reasons | default([]) | length > 0 }}"

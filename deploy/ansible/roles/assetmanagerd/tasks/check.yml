@@ -1,0 +1,67 @@
+---
+# The preflight of every playbook that installs a package or writes options, for nodes and agents. It replaces nothing that a
+# service uses, and also works in a dry run. Without the package, a host can check only the version, so it comes here again.
+- name: Ask which version the other nodes have
+  ansible.builtin.command: dpkg-query --show --showformat=${Version} assetmanagerd
+  delegate_to: "{{ item }}"
+  loop: "{{ assetmanagerd__voters | reject('equalto', inventory_hostname) | list }}"
+  register: assetmanagerd__versions
+  ignore_unreachable: true
+  # Otherwise a lost host would end the play, although it is ignored.
+  any_errors_fatal: false
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: not assetmanagerd__running and assetmanagerd__installs
+
+- name: Try the package and the options
+  check_mode: false
+  vars:
+    # A node creates a local store at its first start.
+    checks_store: "{{ assetmanagerd__of_node and assetmanagerd_check_store | bool and (assetmanagerd__running or assetmanagerd__backend != 'local') }}"
+    templates: "{{ role_path }}/../{{ 'assetmanagerd' if assetmanagerd__of_node else 'assetmanagerd_agent' }}/templates"
+  block:
+    - name: Make a place for the package
+      ansible.builtin.file:
+        path: /var/cache/assetmanagerd
+        state: directory
+        owner: root
+        group: root
+        mode: "0755"
+      changed_when: false
+      when: assetmanagerd_package_file | length > 0
+
+    - name: Copy the package
+      ansible.builtin.copy:
+        src: "{{ query('ansible.builtin.first_found', places, skip=true) | first | default(assetmanagerd_package_file) }}"
+        dest: "{{ assetmanagerd__package_copy }}"
+        owner: root
+        group: root
+        mode: "0644"
+      diff: false
+      vars:
+        places: ["{{ assetmanagerd_package_file }}", "{{ inventory_dir | default('.', true) }}/{{ assetmanagerd_package_file }}"]
+      changed_when: false
+      when: assetmanagerd_package_file | length > 0
+
+    - name: Check the package's version, the options and the store
+      assetmanagerd.cluster.preflight:
+        package_file: "{{ assetmanagerd__package_copy if assetmanagerd_package_file else '' }}"
+        package_version: "{{ assetmanagerd_package_version }}"
+        installs: "{{ assetmanagerd__installs }}"
+        allow_older: "{{ assetmanagerd_package_version | length > 0 and assetmanagerd_new_host is undefined }}"
+        cluster_versions: "{{ assetmanagerd__versions.results | default([]) | map(attribute='stdout', default='') | select | list }}"
+        unit: assetmanagerd{{ '' if assetmanagerd__of_node else '-agent' }}.service
+        options: >-
+          {{ lookup('ansible.builtin.template', templates ~ ('/assetmanagerd.env.j2' if assetmanagerd__of_node else '/agent.env.j2'),
+                    template_vars={'assetmanagerd__new_options': {}}) }}
+        secrets: "{{ assetmanagerd__secrets if assetmanagerd__of_node else {} }}"
+        store: "{{ ('readable' if assetmanagerd__restores else 'own') if checks_store else 'unchecked' }}"
+      register: assetmanagerd__preflight
+  always:
+    - name: Remove the package of a dry run
+      ansible.builtin.file:
+        path: "{{ assetmanagerd__package_copy }}"
+        state: absent
+      changed_when: false
+      when: ansible_check_mode

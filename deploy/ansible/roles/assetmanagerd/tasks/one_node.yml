@@ -1,0 +1,22 @@
+---
+# Ends the play for all nodes but the first that answers.
+- name: Ask whether the host answers
+  ansible.builtin.ping:
+  ignore_unreachable: true
+  register: assetmanagerd__ping
+
+- name: Choose a node
+  vars:
+    reached: >-
+      {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('assetmanagerd__ping.ping', 'defined')
+         | map(attribute='inventory_hostname') | list }}
+  block:
+    - name: Name the hosts that are skipped
+      ansible.builtin.debug:
+        msg: "WARNING: {{ inventory_hostname }} was not reached, and is skipped."
+      when: inventory_hostname not in reached
+      failed_when: reached | length == 0
+
+    - name: Leave the work to one node
+      ansible.builtin.meta: end_host
+      when: inventory_hostname not in reached[:1]

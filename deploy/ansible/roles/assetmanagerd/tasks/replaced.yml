@@ -1,0 +1,5 @@
+---
+- name: Record that the replacement has finished
+  ansible.builtin.file:
+    path: "{{ assetmanagerd__replacing_file }}"
+    state: absent
