@@ -15,7 +15,8 @@ import java.util.concurrent.TimeUnit;
 public final class ScratchFileSystem implements AutoCloseable {
   private final Path image;
   private final Path directory;
-  private boolean mounted;
+  private String imageOptions = "defaults";
+private boolean mounted;
 
   private ScratchFileSystem(Path temp) throws IOException {
     this(temp.resolve("image"), Files.createDirectory(temp.resolve("mnt")));
@@ -37,7 +38,12 @@ public final class ScratchFileSystem implements AutoCloseable {
 
   /** ext4 in a file, which has no reflinks. */
   public static ScratchFileSystem ext4(Path temp) throws Exception {
+    return ext4(temp, "defaults");
+  }
+
+  public static ScratchFileSystem ext4(Path temp, String mountOptions) throws Exception {
     ScratchFileSystem made = new ScratchFileSystem(temp);
+    made.imageOptions = mountOptions;
     assumeTrue(run("truncate", "-s", "320M", made.image.toString()), "needs truncate");
     assumeTrue(run("mkfs.ext4", "-q", made.image.toString()), "needs mkfs.ext4");
     made.mountImage();
@@ -92,7 +98,7 @@ public final class ScratchFileSystem implements AutoCloseable {
   }
 
   private void mountImage() throws Exception {
-    mounted = run("mount", "-o", "loop", image.toString(), directory.toString());
+    mounted = run("mount", "-o", "loop," + imageOptions, image.toString(), directory.toString());
     assumeTrue(mounted, "needs root and loop devices");
   }
 

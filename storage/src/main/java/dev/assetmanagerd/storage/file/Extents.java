@@ -22,7 +22,8 @@ public final class Extents {
   private static final NativeLong FIEMAP = new NativeLong(0xC020660BL);
   private static final int FLUSH_FIRST = 1;
   private static final int LAST = 1;
-  private static final int SHARED = 0x2000;
+  private static final int UNWRITTEN = 0x800;
+private static final int SHARED = 0x2000;
   private static final int HEAD_WORDS = 4;
   private static final int EXTENT_WORDS = 7;
   private static final int BATCH = 512;
@@ -50,6 +51,18 @@ public final class Extents {
       return extents.query(0, 0, 0);
     } catch (IOException e) {
       return 0;
+    }
+  }
+
+  /** Whether a file has preallocated blocks that nobody has written. Flushes the file. */
+  public static boolean hasUnwritten(Path file) throws IOException {
+    try (Cursor extents = new Cursor(file)) {
+      for (Extent one = extents.from(0); !one.equals(END); one = extents.from(one.end())) {
+        if ((one.flags() & UNWRITTEN) != 0) {
+          return true;
+        }
+      }
+      return false;
     }
   }
 

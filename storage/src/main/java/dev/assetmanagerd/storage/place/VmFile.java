@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.place;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
 import dev.assetmanagerd.storage.file.BlockSink;
+import dev.assetmanagerd.storage.file.Ext4Options;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.file.PageCache;
@@ -146,7 +147,17 @@ public final class VmFile {
       PageCache.drop(held.path());
       data = SparseFiles.findExactData(held.path());
     }
+    if (disk.type().equals("ext4") && mayHaveFilledGaps()) {
+      throw refused("seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff");
+    }
     exactHoles = true;
+  }
+
+  /** If all gaps were small, nothing is left of the preallocation, and the file has no holes. */
+  private boolean mayHaveFilledGaps() throws IOException {
+    return Ext4Options.mayFillGaps(held.path())
+        && (dataBytes() == sizeBytes() || Extents.hasUnwritten(held.path()))
+        && nonZeroBytes() < dataBytes();
   }
 
   /**
