@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.util.Arrays;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -23,9 +24,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param stamp the file's identity and modification time
  * @param label of its ext4; empty if it has none
+ * @param references the other files that it needs, if it is a qcow2 image
  */
 public record FileFacts(
-    String name, Placed stamp, long sizeBytes, ImmutableSet<Trait> traits, String label) {
+    String name, Placed stamp, long sizeBytes, ImmutableSet<Trait> traits, String label, List<String> references) {
   private static final byte[] QEMU_MAGIC = "QEVM".getBytes(UTF_8);
   private static final int HEAD_BYTES = 2048;
 
@@ -66,7 +68,7 @@ public record FileFacts(
         stampOf(file),
         file.sizeBytes(),
         Sets.immutableEnumSet(Maps.filterValues(traits, holds -> holds).keySet()),
-        ext4.map(Ext4Header::label).orElse(""));
+        ext4.map(Ext4Header::label).orElse(""), Qcow2Header.references(head));
   }
 
   private static byte[] headOf(VmFile file) throws IOException {

@@ -41,7 +41,8 @@ public final class NewDisks {
     if (file.sizeBytes() == 0 || file.is(Trait.QEMU_STATE)) {
       return false;
     }
-    if (role == FileRole.BOOT) {
+    if (isTpmState(file.name())) { return true; }
+if (role == FileRole.BOOT) {
       return file.is(Trait.DISK_IMAGE) || mayBeDisk(file.name());
     }
     boolean wholeSectors = file.sizeBytes() >= MIN_BYTES && file.sizeBytes() % SECTOR_BYTES == 0;
@@ -58,6 +59,11 @@ public final class NewDisks {
       case MEMORY, STATE -> hasDiskEnding(name);
       case DISK, UNKNOWN -> !isAuxiliary(name);
     };
+  }
+
+  /** swtpm keeps the keys of a guest in a small file, such as "tpm2-00.permall". */
+  static boolean isTpmState(String name) {
+    return name.endsWith(".permall");
   }
 
   /** Whether a name is that of a log, a socket, a configuration or the like. */

@@ -134,9 +134,7 @@ final class OwnerRules {
       if (!input.request().mentions(name)) {
         findings.warn(
             quoting(
-                input.inventory().indirectDisks().contains(name)
-                    ? "%s is not saved, because it is a symbolic link, a device or a subdirectory. If it leads to a disk of the VM, put that file directly into the VM's directory; otherwise name it in omit (--omit)"
-                    : "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)",
+                whyLeftOut(name, input.inventory()),
                 name));
       }
     }
@@ -146,6 +144,14 @@ final class OwnerRules {
               + VmFiles.MAX_LISTED
               + " entries or more, so a new disk is saved only if you declare it (--disk)");
     }
+  }
+
+  private static String whyLeftOut(String name, Inventory inventory) {
+    if (inventory.indirectDisks().contains(name)) {
+      return "%s is not saved, because it is a symbolic link, a device or a subdirectory. If it leads to a disk or the TPM state of the VM, put that file directly into the VM's directory; otherwise name it in omit (--omit)";
+    }
+    return inventory.find(name).isPresent() ? "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)"
+        : "%s is not saved, but a qcow2 disk of the VM needs it. Put it into the VM's directory and refer to it by its name alone; if every host has it, name it in omit (--omit)";
   }
 
   /** Older agents have not flushed the settings and the formatted disks that they generated. */
