@@ -7,6 +7,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.process.FailPoint;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -129,5 +130,18 @@ class RepeatedSavesTest extends VmFixture {
     network.heal();
     soon(() -> ok(call(host, "Await", name, "")));
     assertResumesElsewhere();
+  }
+
+@Test
+  void cachesKeepNothingOfADeletedVmEvenIfItsDirectoriesStay() throws Exception {
+    boot("deleted", 2, "");
+    save(host, name, change(1));
+    List<TestAgent> hosts = List.of(host, assertResumesElsewhere());
+    host = hosts.get(1);
+    save(host, name, change(1));
+    node.run("vm", "delete", name, "--force");
+    for (TestAgent agent : hosts) {
+      soon(() -> assertThat(agent.cache().digests()).as("only the image").hasSize(1));
+    }
   }
 }

@@ -42,6 +42,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,7 +86,10 @@ public final class DirectoryRecords {
   @GuardedBy("this")
   private long sweeps;
 
-  private final AtomicInteger newUsers = new AtomicInteger();
+  /** The instances whose last save belongs to a VM that they do not own. */
+private volatile Set<String> released = Set.of();
+
+private final AtomicInteger newUsers = new AtomicInteger();
 
   /**
    * The inode and time of each directory at the last sweep, by its identity. Comparing these is
@@ -445,6 +449,21 @@ public final class DirectoryRecords {
     if (!toRevoke.isEmpty()) {
       revoke();
     }
+  }
+
+  /** Notes which directories have no further use for their last save. */
+  public void noteReleased(Set<String> ownerInstances) {
+    // Only SaveVm records the uses of files. PublishSnapshot needs no owner.
+    released = records.values().stream()
+        .filter(record -> record.getLast().getInfo().hasVm() && record.getLast().getInfo().getNote().hasUses())
+        .map(DirectoryRecord::getInstance)
+        .filter(instance -> !ownerInstances.contains(instance))
+        .collect(Collectors.toUnmodifiableSet());
+  }
+
+  /** The records of the directories from which another save is to be expected. */
+  public Collection<DirectoryRecord> inUse() {
+    return Collections2.filter(all(), record -> !released.contains(record.getInstance()));
   }
 
   /** Forgets the directories that have been absent longest, but never one that owns a VM. */

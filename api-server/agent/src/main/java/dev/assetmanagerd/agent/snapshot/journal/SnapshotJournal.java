@@ -280,7 +280,7 @@ public final class SnapshotJournal {
   /** The names in the cache that the next diffs of this host's VMs may apply to. */
   public Set<String> parentsInUse() {
     Set<String> names = new HashSet<>();
-    for (DirectoryRecord record : directories.all()) {
+    for (DirectoryRecord record : directories.inUse()) {
       for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
         if (file.getSecret()) {
           names.addAll(SetFiles.derivedNames(file));
