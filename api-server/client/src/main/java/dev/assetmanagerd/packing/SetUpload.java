@@ -15,6 +15,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.StoredPacks;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import dev.assetmanagerd.storage.stream.Digests;
@@ -32,7 +33,6 @@ import io.grpc.stub.ClientCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -148,7 +148,7 @@ public final class SetUpload {
   private boolean sendFile(
       Channel channel, BlockingClientCall<UploadSetRequest, ?> call, NewFile file, ByteSink seen)
       throws IOException, StatusException, InterruptedException {
-    FileTime before = Files.getLastModifiedTime(file.path());
+    FileVersion before = FileVersion.of(file.path());
     long size = Files.size(file.path());
     Digests digests = size < SparseDigest.MIN_BLOB_BYTES ? Digests.sha256() : Digests.sparse();
     try (SparseReader in = SparseReader.open(file.path(), 0);
@@ -182,7 +182,7 @@ public final class SetUpload {
       }
     }
     file.check().run(file.path());
-    if (size != Files.size(file.path()) || !before.equals(Files.getLastModifiedTime(file.path()))) {
+    if (size != Files.size(file.path()) || !before.equals(FileVersion.of(file.path()))) {
       throw ApiErrors.failedPrecondition(
           "the file "
               + file.path()

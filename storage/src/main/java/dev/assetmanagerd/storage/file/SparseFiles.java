@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileTime;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -39,7 +38,7 @@ public final class SparseFiles {
   private static final BlockingQueue<ByteBuffer> BUFFERS = new ArrayBlockingQueue<>(8);
 
   /** The data of files by their version. Finding it takes two system calls for each part. */
-  private static final Map<Object, List<Data>> KNOWN_DATA = new ConcurrentHashMap<>();
+  private static final Map<FileVersion, List<Data>> KNOWN_DATA = new ConcurrentHashMap<>();
 
   private static final int MAX_KNOWN_FILES = 100;
   private static final int MAX_KNOWN_PARTS = 10_000;
@@ -238,7 +237,7 @@ public final class SparseFiles {
   }
 
   private static List<Data> dataOf(Path file) throws IOException {
-    Map<String, Object> version = Files.readAttributes(file, "unix:dev,ino,size,ctime");
+    FileVersion version = FileVersion.strict(file);
     List<Data> data = KNOWN_DATA.get(version);
     if (data != null) {
       return data;
@@ -246,8 +245,7 @@ public final class SparseFiles {
     Instant settled = Clock.systemUTC().instant().minus(SETTLED);
     data = findData(file);
     if (data.size() <= MAX_KNOWN_PARTS
-        && version.get("ctime") instanceof FileTime changed
-        && changed.toInstant().isBefore(settled)) {
+        && version.time().toInstant().isBefore(settled)) {
       if (KNOWN_DATA.size() >= MAX_KNOWN_FILES) {
         KNOWN_DATA.clear();
       }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.place;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.assetmanagerd.storage.file.DiskStat;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -14,7 +15,6 @@ import java.nio.file.attribute.UserDefinedFileAttributeView;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -67,7 +67,7 @@ final class ContentStamp {
       return SparseFiles.haveSameBytes(source.path(), file);
     }
     String stamp = ofPlaced(source, writable);
-    Map<String, Object> inode = Files.readAttributes(file, "unix:dev,ino,ctime");
+    FileVersion inode = FileVersion.strict(file);
     List<Object> version = List.of(stamp, inode);
     if (isOn(file, stamp) || COMPARED.contains(version)) {
       return true;
@@ -89,9 +89,8 @@ final class ContentStamp {
     return same;
   }
 
-  private static boolean isSettled(Map<String, Object> inode) {
-    return inode.get("ctime") instanceof FileTime changed
-        && changed.toInstant().isBefore(Clock.systemUTC().instant().minus(SETTLED));
+  private static boolean isSettled(FileVersion inode) {
+    return inode.time().toInstant().isBefore(Clock.systemUTC().instant().minus(SETTLED));
   }
 
   /** Returns whether files in a directory of this process's user can be stamped. */

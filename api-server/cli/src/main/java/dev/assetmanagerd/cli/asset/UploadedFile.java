@@ -5,15 +5,14 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.Digests;
 import dev.assetmanagerd.storage.stream.SparseDigest;
 import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -27,12 +26,12 @@ import java.util.concurrent.FutureTask;
  * @param reading runs while the command connects
  */
 public record UploadedFile(
-    Path path, BasicFileAttributes before, boolean sparse, Future<String> reading) {
+    Path path, FileVersion before, boolean sparse, Future<String> reading) {
   /**
    * @param needsChecksum whether only the SHA-256 will do
    */
   static UploadedFile read(Path path, boolean needsChecksum) throws IOException {
-    BasicFileAttributes before = Files.readAttributes(path, BasicFileAttributes.class);
+    FileVersion before = FileVersion.of(path);
     boolean sparse = !needsChecksum && before.size() >= SparseDigest.MIN_BLOB_BYTES;
     FutureTask<String> reading =
         new FutureTask<>(() -> sparse ? SparseDigest.of(path) : sha256(path));
@@ -69,10 +68,9 @@ public record UploadedFile(
   /** False if the file was deleted or replaced: that changes nothing for those who have it open. */
   boolean wasWritten() {
     try {
-      BasicFileAttributes now = Files.readAttributes(path, BasicFileAttributes.class);
-      return Objects.equals(now.fileKey(), before.fileKey())
-          && (now.size() != before.size()
-              || !now.lastModifiedTime().equals(before.lastModifiedTime()));
+      FileVersion now = FileVersion.of(path);
+      return Objects.equals(now.key(), before.key())
+          && !now.equals(before);
     } catch (IOException e) {
       return false;
     }

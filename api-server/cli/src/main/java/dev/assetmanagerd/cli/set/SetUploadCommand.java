@@ -17,6 +17,7 @@ import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.StatusRuntimeException;
@@ -24,7 +25,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -151,10 +151,10 @@ final class SetUploadCommand extends NewSetCommand {
               .download(below.getBaseId(), below.getBaseChecksum(), client, progress, err())
               .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
       Path target = packs.newFile();
-      FileTime before = Files.getLastModifiedTime(source);
+      FileVersion before = FileVersion.of(source);
       file.mergeFrom(Packs.write(Layers.of(source), bytes, target));
       require(
-          before.equals(Files.getLastModifiedTime(source)),
+          before.equals(FileVersion.of(source)),
           "%s has changed while it was read; upload it when it is complete",
           source);
       if (!file.getPack().getBaseChecksum().isEmpty()) {

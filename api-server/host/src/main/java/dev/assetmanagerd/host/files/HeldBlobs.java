@@ -3,8 +3,8 @@ package dev.assetmanagerd.host.files;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.file.FileVersion;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,7 +19,7 @@ import java.util.Optional;
 public final class HeldBlobs implements AutoCloseable {
   private final LocalBlobs cache;
   private final List<LocalBlob> blobs = new ArrayList<>();
-  private final Map<Sha256, Object> versions = new HashMap<>();
+  private final Map<Sha256, FileVersion> versions = new HashMap<>();
 
   public HeldBlobs(LocalBlobs cache) {
     this.cache = cache;
@@ -27,12 +27,9 @@ public final class HeldBlobs implements AutoCloseable {
 
   public void add(Sha256 name, LocalBlob blob) throws IOException {
     blobs.add(blob);
-    versions.put(name, versionOf(blob.path()));
+    versions.put(name, FileVersion.of(blob.path()));
   }
 
-  private static Object versionOf(Path file) throws IOException {
-    return Files.readAttributes(file, "fileKey,lastModifiedTime");
-  }
 
   /** In the order in which they were added. */
   public List<Path> paths() {
@@ -48,7 +45,7 @@ public final class HeldBlobs implements AutoCloseable {
     for (var blob : versions.entrySet()) {
       Optional<Path> path =
           cache.verifyQuickly(blob.getKey()) ? cache.peek(blob.getKey()) : Optional.empty();
-      intact &= path.isPresent() && versionOf(path.get()).equals(blob.getValue());
+      intact &= path.isPresent() && FileVersion.of(path.get()).equals(blob.getValue());
     }
     return intact;
   }

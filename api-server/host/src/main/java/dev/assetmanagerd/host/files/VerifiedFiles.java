@@ -2,6 +2,7 @@ package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.Digests;
 import io.grpc.Deadline;
@@ -9,8 +10,6 @@ import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -20,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers which files of a store have been verified, so that they need not be read for each range
@@ -32,17 +30,6 @@ final class VerifiedFiles {
 
   /** The request field that errors name: the asset's id. */
   private static final String FIELD = "id";
-
-  /**
-   * Shows whether a file has changed. Its ctime is no help, because new hard links change that,
-   * too.
-   */
-  private record Version(@Nullable Object fileKey, long sizeBytes, FileTime modified) {
-    static Version of(Path file) throws IOException {
-      BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
-      return new Version(attributes.fileKey(), attributes.size(), attributes.lastModifiedTime());
-    }
-  }
 
   private final Map<Sha256, Reading> verified =
       new LinkedHashMap<>(16, 0.75f, true) {
@@ -59,7 +46,7 @@ final class VerifiedFiles {
       new ConcurrentHashMap<>();
 
   /** Inode and change time of the files that had wrong bytes. Any repair changes one of them. */
-  private final Map<Stored, Object> damaged = new ConcurrentHashMap<>();
+  private final Map<Stored, FileVersion> damaged = new ConcurrentHashMap<>();
 
   private record Stored(Path file, Sha256 digest) {}
 
@@ -81,7 +68,7 @@ final class VerifiedFiles {
     ReadableByteChannel open(Path file) throws IOException;
   }
 
-  private record Reading(Path file, Sha256 digest, String sparseDigest, Version version) {}
+  private record Reading(Path file, Sha256 digest, String sparseDigest, FileVersion version) {}
 
   /**
    * Whether the bytes of the file have this digest. If several callers ask at once, one of them
@@ -94,7 +81,7 @@ final class VerifiedFiles {
       throws IOException {
     Deadline deadline = Deadline.after(timeout.toNanos(), TimeUnit.NANOSECONDS);
     while (true) {
-      Reading reading = new Reading(file, digest, sparseDigest, Version.of(file));
+      Reading reading = new Reading(file, digest, sparseDigest, FileVersion.of(file));
       if (isRemembered(reading)) {
         return true;
       }
@@ -120,11 +107,11 @@ final class VerifiedFiles {
   /** Whether a file had wrong bytes when it was last read, and has not changed since. */
   boolean isDamaged(Path file, Sha256 digest) throws IOException {
     Stored stored = new Stored(file, digest);
-    Object then = damaged.get(stored);
+    FileVersion then = damaged.get(stored);
     if (then == null) {
       return false;
     }
-    boolean unchanged = Files.exists(file) && then.equals(changeOf(file));
+    boolean unchanged = Files.exists(file) && then.equals(FileVersion.strict(file));
     if (!unchanged) {
       damaged.remove(stored, then);
     }
@@ -143,9 +130,6 @@ final class VerifiedFiles {
     return false;
   }
 
-  private static Object changeOf(Path file) throws IOException {
-    return Files.readAttributes(file, "unix:ino,ctime");
-  }
 
   private boolean isRemembered(Reading reading) {
     synchronized (verified) {
@@ -173,8 +157,8 @@ final class VerifiedFiles {
   }
 
   private boolean isRightNow(Reading reading, Deadline deadline) throws IOException {
-    long size = reading.version().sizeBytes();
-    Object change = changeOf(reading.file());
+    long size = reading.version().size();
+    FileVersion change = FileVersion.strict(reading.file());
     Digests digest = Digests.toVerify(reading.sparseDigest());
     long bytes;
     try (ReadableByteChannel channel = opener.open(reading.file())) {
@@ -186,7 +170,7 @@ final class VerifiedFiles {
       }
       return false;
     }
-    if (reading.version().equals(Version.of(reading.file()))) {
+    if (reading.version().equals(FileVersion.of(reading.file()))) {
       synchronized (verified) {
         verified.put(reading.digest(), reading);
       }
@@ -198,7 +182,7 @@ final class VerifiedFiles {
   private static Optional<Boolean> await(
       CompletableFuture<Boolean> first, Reading reading, Deadline deadline) throws IOException {
     try {
-      return Optional.of(CallReads.await(first, FIELD, reading.version().sizeBytes(), deadline));
+      return Optional.of(CallReads.await(first, FIELD, reading.version().size(), deadline));
     } catch (CancellationException e) {
       return Optional.empty();
     }

@@ -15,6 +15,7 @@ import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -26,8 +27,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -488,10 +487,8 @@ private final AtomicInteger newUsers = new AtomicInteger();
 
   private static Object fingerprint(DirectoryRecord record) {
     try {
-      BasicFileAttributes now =
-          Files.readAttributes(Path.of(record.getPath()), BasicFileAttributes.class);
-      return Arrays.asList(now.fileKey(), now.lastModifiedTime());
-    } catch (IOException e) {
+      return FileVersion.of(Path.of(record.getPath()));
+} catch (IOException e) {
       return e; // equals no other fingerprint
     }
   }

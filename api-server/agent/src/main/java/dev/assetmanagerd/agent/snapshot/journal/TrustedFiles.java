@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
 import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -13,20 +13,17 @@ import java.util.concurrent.ConcurrentHashMap;
  * modified since. Thread-safe.
  */
 public final class TrustedFiles {
-  private final Map<Path, Object> versions = new ConcurrentHashMap<>();
+  private final Map<Path, FileVersion> versions = new ConcurrentHashMap<>();
 
   public void add(Path file) throws IOException {
-    versions.put(file, versionOf(file));
+    versions.put(file, FileVersion.of(file));
   }
 
   public boolean contains(Path file) throws IOException {
-    Object version = versions.get(file);
-    return version != null && PendingFiles.holds(() -> version.equals(versionOf(file)));
+    FileVersion version = versions.get(file);
+    return version != null && PendingFiles.holds(() -> version.equals(FileVersion.of(file)));
   }
 
-  private static Object versionOf(Path file) throws IOException {
-    return Files.readAttributes(file, "fileKey,size,lastModifiedTime");
-  }
 
   /** Checks a file while a VM waits. A large one is read only if it is not trusted. */
   boolean check(Path file, PendingFiles.Check byReading) throws IOException {

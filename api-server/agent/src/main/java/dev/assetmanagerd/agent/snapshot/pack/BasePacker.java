@@ -3,7 +3,6 @@ package dev.assetmanagerd.agent.snapshot.pack;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.DurableSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
-import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
@@ -13,6 +12,7 @@ import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -75,7 +75,7 @@ public record BasePacker(PendingFile file) {
     Asset member =
         KnownSets.member(file.journal().current(file.entry().getParent()), base.getBaseChecksum());
     try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
-      long before = PendingFiles.modifiedNanos(bytes.path());
+      FileVersion before = FileVersion.of(bytes.path());
       Packs.Written pack =
           writeFile(
               source,
@@ -84,7 +84,7 @@ public record BasePacker(PendingFile file) {
       if (pack.file().getPack().getBaseChecksum().isEmpty()) {
         return Optional.of(pack);
       }
-      return sets.verify(member) && before == PendingFiles.modifiedNanos(bytes.path())
+      return sets.verify(member) && before.equals(FileVersion.of(bytes.path()))
           ? Optional.of(pack)
           : Optional.empty();
     } catch (IOException e) {

@@ -1,0 +1,29 @@
+package dev.assetmanagerd.storage.file;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells whether a file is unchanged: it is if two versions are equal. This misses damage on the device, and may miss writes through a mapping.
+ *
+ * @param key identifies the inode
+ */
+public record FileVersion(@Nullable Object key, long size, FileTime time) {
+  /** Changes when the file is written or replaced, but not when it gets another hard link. */
+  public static FileVersion of(Path file) throws IOException {
+    BasicFileAttributes now = Files.readAttributes(file, BasicFileAttributes.class);
+    return new FileVersion(now.fileKey(), now.size(), now.lastModifiedTime());
+  }
+
+  /** Also changes with links and permissions, and if a writer restores the modification time. */
+  public static FileVersion strict(Path file) throws IOException {
+    Map<String, Object> now = Files.readAttributes(file, "unix:fileKey,size,ctime");
+    return new FileVersion(now.get("fileKey"), (long) Objects.requireNonNull(now.get("size")), (FileTime) Objects.requireNonNull(now.get("ctime")));
+  }
+}
