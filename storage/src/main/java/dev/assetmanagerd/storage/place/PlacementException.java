@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Files could not be placed. The request's unfinished files have been removed. */
@@ -20,6 +21,10 @@ public final class PlacementException extends IOException {
     SOURCE_MISSING,
     /** The source changed while it was copied. */
     SOURCE_CHANGED,
+/** A VM has written to a file while it was being saved. */
+NOT_PAUSED,
+/** The file system cannot tell exactly which pages of a diff were written. */
+INEXACT_HOLES,
     /** The file system of the target is full. */
     NO_SPACE,
     /** Files cannot be given to the owner that was asked for. */
@@ -33,9 +38,11 @@ public final class PlacementException extends IOException {
   }
 
   private final Reason reason;
+private String fileName = "";
 
   PlacementException(Reason reason, Path path, String what, @Nullable Throwable cause) {
     this(reason, path + ": " + what, cause);
+fileName = Objects.toString(path.getFileName(), "");
   }
 
   PlacementException(Reason reason, String message, @Nullable Throwable cause) {
@@ -47,4 +54,7 @@ public final class PlacementException extends IOException {
   public Reason reason() {
     return reason;
   }
+
+/** The last part of the path that this is about; may be empty. */
+public String fileName() { return fileName; }
 }

@@ -12,6 +12,7 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -87,7 +88,7 @@ record ClusterCheck(ClusterAssets assets, SnapshotJournal journal)
           throw e;
         }
         if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED && Encoding.isPacked(entry)) {
-          throw ApiErrors.failedPrecondition(
+          throw ErrorReason.UPGRADE_NEEDED.error(
               "packed: the node runs an older program, which does not support packed"
                   + " snapshots; upgrade the cluster");
         }

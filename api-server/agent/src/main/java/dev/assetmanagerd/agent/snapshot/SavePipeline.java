@@ -18,7 +18,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.cache.CacheFullException;
@@ -174,7 +174,7 @@ final class SavePipeline {
 
   private StatusRuntimeException noSpace(Exception cause) {
     int pending = journal.pending().size();
-    return ApiErrors.resourceExhausted(
+    return ErrorReason.HOST_FULL.error(
         "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for the files of"
             + " this save: "
             + cause.getMessage()

@@ -1,7 +1,8 @@
 package dev.assetmanagerd.agent.snapshot;
 
-import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 
+import com.google.common.base.Strings;
 import com.google.common.util.concurrent.Striped;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
@@ -25,11 +26,13 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.model.ErrorInfos;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
@@ -42,10 +45,12 @@ import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Function;
@@ -112,9 +117,9 @@ public final class SnapshotPublisher {
         received,
         inventory -> {
           if (!inventory.record().getInstance().equals(owner.getInstance())) {
-            throw rejected(
+            throw ErrorReason.DIRECTORY_UNUSABLE.error(quoting(
                 "name: the VM was prepared in %s, but that directory has been replaced",
-                owner.getPath());
+                owner.getPath()));
           }
           return VmSave.request(call, claim, inventory);
         });
@@ -154,7 +159,7 @@ public final class SnapshotPublisher {
       if (earlier.isEmpty()) {
         directories.recordUnread(path, named);
       }
-      return earlier.orElseThrow(() -> explained(e));
+      return earlier.orElseThrow(() -> named.stream().allMatch(SnapshotFile::getDisk) ? explained(e) : needingFull(explained(e)));
     } finally {
       lock.unlock();
       releaseMemory.run();
@@ -171,7 +176,12 @@ public final class SnapshotPublisher {
       uploads.wake();
       return entry;
     } catch (IOException e) {
-      throw withDiffAdvice(explained(e), input.record());
+      StatusRuntimeException error = explained(e);
+      // The directory is open, so what is in the way is one of its files.
+      if (e instanceof PlacementException file && file.reason() == PlacementException.Reason.IN_THE_WAY) {
+        error = ErrorReason.FILE_UNREADABLE.addTo(error, Map.of("file", file.fileName()));
+      }
+      throw withDiffAdvice(error, input.record());
     } catch (StatusRuntimeException e) {
       throw withDiffAdvice(e, input.record());
     }
@@ -179,11 +189,21 @@ public final class SnapshotPublisher {
 
   private static StatusRuntimeException withDiffAdvice(
       StatusRuntimeException e, DirectoryRecord record) {
-    return (record.getSkippedDiffsCount() == 0 || !record.hasLast())
-        ? e
-        : e.getStatus()
-            .withDescription(e.getStatus().getDescription() + DIFF_ADVICE)
-            .asRuntimeException(e.getTrailers());
+    boolean skipped = record.getSkippedDiffsCount() > 0;
+    StatusRuntimeException advised = skipped && record.hasLast()
+        ? e.getStatus().withDescription(e.getStatus().getDescription() + DIFF_ADVICE).asRuntimeException(e.getTrailers()) : e;
+    ErrorReason reason = ErrorReason.of(e);
+    return skipped || !record.getDiffDoubt().isEmpty() || reason == ErrorReason.DIFF_UNUSABLE || reason == ErrorReason.SNAPSHOT_INCONSISTENT
+        ? needingFull(advised) : advised;
+  }
+
+  private static StatusRuntimeException needingFull(StatusRuntimeException e) {
+    return ErrorInfos.with(e, Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true"));
+  }
+
+  private static String fileOf(IOException e) {
+    String path = e instanceof FileSystemException failure ? Strings.nullToEmpty(failure.getFile()) : "";
+    return path.substring(path.lastIndexOf('/') + 1);
   }
 
   private static String callerKey() {
@@ -223,13 +243,13 @@ public final class SnapshotPublisher {
       return VmDirectory.refused("directory", refusal);
     }
     if (e instanceof NoSuchFileException missing) {
-      return ApiErrors.notFound("directory: " + missing.getFile() + " does not exist");
+      return ErrorReason.FILE_NOT_FOUND.error("directory: " + missing.getFile() + " does not exist", Map.of("file", fileOf(e)));
     }
-    return ApiErrors.failedPrecondition(
+    return ErrorReason.FILE_UNREADABLE.error(
         (e instanceof AccessDeniedException
                 ? "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
                 : "files: cannot copy them to the cache: ")
-            + FileText.describe(e));
+            + FileText.describe(e), Map.of("file", fileOf(e)));
   }
 
   private KnownSet namedParent(SaveRequest request) {

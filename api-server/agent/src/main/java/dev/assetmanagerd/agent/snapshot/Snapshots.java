@@ -12,6 +12,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.DeleteVmRequest;
 import dev.assetmanagerd.set.v1.DeleteVmResponse;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
@@ -66,14 +67,14 @@ public record Snapshots(
             .latest(id)
             .orElseThrow(
                 () ->
-                    ApiErrors.notFound(
+                    ErrorReason.ASSET_NOT_FOUND.error(
                         "id: this agent has accepted no snapshot " + ApiErrors.quoted(id)));
     if (!uploads.discard(entry)) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.CHANGED_MEANWHILE.addTo(ApiErrors.failedPrecondition(
           "id: snapshot "
               + ApiErrors.quoted(id)
               + " is durable (already uploaded), so it cannot be discarded; delete the snapshot"
-              + " or its VM instead");
+              + " or its VM instead"));
     }
     return DiscardSnapshotResponse.getDefaultInstance();
   }

@@ -19,8 +19,10 @@ import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Doubt;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
@@ -37,6 +39,8 @@ import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmOptions;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -52,6 +56,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
@@ -80,7 +85,13 @@ abstract class SaveFixture {
   /** Runs when the cluster is asked, which is just before the files are copied. */
   Runnable atAdmission = () -> {};
 
+  private final List<Exception> withoutReason = new ArrayList<>();
   private int calls;
+
+  @AfterEach
+  void everyRejectionHasAReason() {
+    assertThat(withoutReason).isEmpty();
+  }
 
   @BeforeEach
   void startAgent() throws IOException {
@@ -289,10 +300,17 @@ abstract class SaveFixture {
       throws IOException {
     calls++;
     try (VmFiles directory = placement.open(vm)) {
-      return pipeline.run(
+      Publication save = pipeline.run(
           directory,
           records.recordAttempt(directory, vm.toString(), named, adapter),
           new Receipt("s" + calls, "lease", now, "key" + calls, Map.of(), true));
+      assertThat(Warnings.of(save.getResponse())).noneMatch(warning -> warning.getReason().equals("OTHER"));
+      return save;
+    } catch (StatusRuntimeException e) {
+      if (e.getStatus().getCode() == Status.Code.FAILED_PRECONDITION && ErrorReason.of(e) == ErrorReason.OTHER) {
+        withoutReason.add(e);
+      }
+      throw e;
     }
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
@@ -23,14 +24,14 @@ public final class AssetErrors {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof HttpSourceException source) {
         throw source.kind() == HttpSourceException.Kind.CHANGED
-            ? ApiErrors.dataLoss(about + source.getMessage())
+            ? ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(about + source.getMessage()))
             : ApiErrors.ofSource(about, source);
       }
       if (cause instanceof StatusRuntimeException ofNode && atAgent) {
         throw ofNode;
       }
       if (cause instanceof InvalidLocationException refused) {
-        throw ApiErrors.failedPrecondition(
+        throw ErrorReason.ASSET_UNUSABLE.error(
             about + "this node may not read it any more: " + refused.getMessage());
       }
     }
@@ -46,15 +47,15 @@ public final class AssetErrors {
 
   /** Returns the error for an asset whose bytes are not in storage. */
   public static RuntimeException missing(Asset asset) {
-    return ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage");
+    return ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage"));
   }
 
   /** Returns the error for an asset whose stored bytes are wrong. */
   public static RuntimeException wrong(Asset asset) {
-    return ApiErrors.dataLoss(
+    return ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(
         "asset "
             + asset.getId()
-            + ": the bytes in storage do not have its checksum; upload it again or restore its blob");
+            + ": the bytes in storage do not have its checksum; upload it again or restore its blob"));
   }
 
   /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */
@@ -69,14 +70,14 @@ public final class AssetErrors {
 
   static void checkSize(Asset asset, long storedBytes) {
     if (storedBytes != asset.getSizeBytes()) {
-      throw ApiErrors.dataLoss(
+      throw ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(
           "asset "
               + asset.getId()
               + ": "
               + storedBytes
               + " bytes are in storage, but "
               + asset.getSizeBytes()
-              + " were registered");
+              + " were registered"));
     }
   }
 }

@@ -7,6 +7,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
@@ -360,7 +361,7 @@ public final class AssetFiles {
   public BlobReader reader(Asset asset) {
     BlobReader store = readers.get(asset.getBackend());
     if (store == null) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNUSABLE.error(
           "asset "
               + asset.getId()
               + ": this node is not configured to read from backend "
@@ -399,7 +400,7 @@ public final class AssetFiles {
     } catch (NoSuchFileException e) {
       throw AssetErrors.missing(asset);
     } catch (WrongBytesException e) {
-      throw ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage());
+      throw ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage()));
     } catch (IOException e) {
       throw AssetErrors.explained(asset, e, remote != null);
     }
@@ -412,7 +413,7 @@ public final class AssetFiles {
               .localFile(asset.getLocation())
               .orElseThrow(
                   () ->
-                      ApiErrors.failedPrecondition(
+                      ErrorReason.ASSET_UNUSABLE.error(
                           "asset "
                               + asset.getId()
                               + ": its store is remote, and this node has no cache to download it into"));

@@ -4,6 +4,7 @@ import com.google.common.util.concurrent.Striped;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.PackSizes;
@@ -165,7 +166,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target) {
             .cache()
             .orElseThrow(
                 () ->
-                    ApiErrors.failedPrecondition(
+                    ErrorReason.NOT_AN_AGENT.error(
                         about
                             + " is packed, and this node has no cache to expand it in; call the host's agent"));
     Pack pack = file.getPack();
@@ -201,7 +202,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target) {
       for (String checksum : Manifests.checksums(file)) {
         var unused = cache.verify(new Sha256(checksum));
       }
-      throw ApiErrors.dataLoss(about + ": " + e.getMessage());
+      throw ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(about + ": " + e.getMessage()));
     } catch (CacheFullException e) {
       throw AssetErrors.explained(member, e, true);
     }

@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
 import dev.assetmanagerd.telemetry.Meters;
@@ -93,7 +94,7 @@ public final class SignatureCheck {
   public void requireNoRefusal(String field, Asset asset, String refusal) {
     if (!refusal.isEmpty()) {
       refusals.increment();
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNTRUSTED.error(
           field + ": asset " + ApiErrors.quoted(asset.getId()) + ": " + refusal);
     }
   }
@@ -102,7 +103,7 @@ public final class SignatureCheck {
     Optional<String> refusal = policy().refusal(asset, signatures);
     if (refusal.isPresent()) {
       refusals.increment();
-      throw ApiErrors.failedPrecondition(about + ": " + refusal.get() + advice);
+      throw ErrorReason.ASSET_UNTRUSTED.error(about + ": " + refusal.get() + advice);
     }
   }
 }

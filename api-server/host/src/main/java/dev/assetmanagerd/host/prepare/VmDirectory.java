@@ -16,6 +16,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -124,7 +125,9 @@ public final class VmDirectory {
           ErrorReason.HOST_MISCONFIGURED.error(
               PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
       case IN_THE_WAY, READ_ONLY -> ErrorReason.DIRECTORY_UNUSABLE.error(message);
-      case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
+      case NOT_PAUSED -> ErrorReason.SNAPSHOT_INCONSISTENT.error(message, Map.of("file", failure.fileName()));
+case INEXACT_HOLES -> ErrorReason.DIFF_UNUSABLE.error(message, Map.of("file", failure.fileName()));
+case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
       case NO_SPACE -> ErrorReason.HOST_FULL.error(message);
       case IO -> ApiErrors.unavailable(message);
     };

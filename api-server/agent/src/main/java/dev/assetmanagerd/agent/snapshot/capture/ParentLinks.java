@@ -8,8 +8,8 @@ import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.validate.PlannedFile;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
@@ -18,6 +18,7 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
@@ -49,11 +50,11 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
           || e.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
         throw e;
       }
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.DIFF_UNUSABLE.error(
           quoting(
                   "files: the diff %s needs the bytes of its parent %s; take a full snapshot: ",
                   diff.name(), parent.getId())
-              + e.getStatus().getDescription());
+              + e.getStatus().getDescription(), Map.of("file", diff.name()));
     }
   }
 

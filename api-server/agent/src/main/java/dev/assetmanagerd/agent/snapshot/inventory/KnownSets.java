@@ -6,6 +6,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
@@ -14,6 +15,7 @@ import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** Makes and reads the messages of the journal. */
@@ -60,8 +62,8 @@ public final class KnownSets {
         .findAny()
         .orElseThrow(
             () ->
-                ApiErrors.notFound(
-                    "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted"));
+                ErrorReason.SAVE_DISCARDED.error(
+                    "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted", Map.of("save_id", set.getId())));
   }
 
   public static DirectoryRecord.Diff.Builder diff(List<Data> ranges) {

@@ -1,11 +1,13 @@
 package dev.assetmanagerd.agent.snapshot.inventory;
 
+import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
@@ -153,16 +155,16 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
             .filter(found -> found.getLast().getInfo().getVm().getName().equals(vm))
             .orElseThrow(
                 () ->
-                    rejected(
+                    ErrorReason.DIRECTORY_IN_USE.error(quoting(
                         "target_path: the directory %s contains the file %s of another"
                             + " VM; use a new directory",
-                        path, occupants.get(0)));
+                        path, occupants.get(0))));
     Inventory inventory = Inventory.read(directory, record, List.of());
     List<String> unsaved = inventory.unsaved();
     if (!unsaved.isEmpty()) {
-      throw rejected(
+      throw ErrorReason.DIRECTORY_IN_USE.error(quoting(
           "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
-          path, unsaved.get(0));
+          path, unsaved.get(0)), Map.of("vm", vm));
     }
     return directory.names().stream()
         .filter(

@@ -4,7 +4,7 @@ import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.snapshot.inventory.StoredRanges;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.file.Preallocation;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -180,7 +180,7 @@ public final class JournalFiles {
   }
 
   public static StatusRuntimeException noRoom(Path directory) {
-    return ApiErrors.resourceExhausted(
+    return ErrorReason.HOST_FULL.error(
         "files: the disk that holds " + directory + " has no room to finish the snapshot's upload");
   }
 

@@ -9,6 +9,8 @@ import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -39,7 +41,8 @@ public final class NewEntries {
         .getResponseBuilder()
         .setId(set.getId())
         .setLeaseId(set.getLease().getLeaseId())
-        .addAllWarnings(plan.warnings());
+        ;
+Warnings.add(entry.getResponseBuilder(), plan.warnings());
     if (request.call() instanceof SaveVmRequest save) {
       // The stored format describes both kinds of call in this field.
       entry
@@ -107,10 +110,10 @@ public final class NewEntries {
     }
     entry.getContentBuilder().setInfo(details(entry.getSet(), planned.getParent()));
     if (!save.plan().request().packed()) {
-      Packs.warningOfZeros(holeBytes(save)).ifPresent(entry.getResponseBuilder()::addWarnings);
+      Packs.warningOfZeros(holeBytes(save)).ifPresent(text -> Warnings.add(entry.getResponseBuilder(), WarningReason.SAVE_INEFFICIENT.of(text)));
     }
     conflict.ifPresent(
-        why -> entry.getResponseBuilder().addWarnings(why + ", so it stays pending"));
+        why -> Warnings.add(entry.getResponseBuilder(), WarningReason.SAVE_BLOCKED.of(why + ", so it stays pending")));
     return entry
         .setDirectory(save.plan().nextRecord().toBuilder().setLast(entry.getContent()))
         .build();

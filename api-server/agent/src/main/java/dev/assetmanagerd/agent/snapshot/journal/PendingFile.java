@@ -8,6 +8,7 @@ import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.Publication.Linked;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.MovableFile;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
@@ -398,12 +400,12 @@ public record PendingFile(
 
   private StatusRuntimeException lost(String why) {
     files.trusted.clear();
-    return ApiErrors.dataLoss(
+    return ErrorReason.SAVE_DAMAGED.error(
         "file %s of snapshot %s in %s is lost: %s"
             .formatted(
                 ApiErrors.quoted(name),
                 ApiErrors.quoted(entry.getSet().getId()),
                 files.directory(),
-                why));
+                why), Map.of("save_id", entry.getSet().getId()));
   }
 }

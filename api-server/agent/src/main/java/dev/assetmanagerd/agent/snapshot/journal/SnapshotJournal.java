@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
@@ -307,7 +308,7 @@ public final class SnapshotJournal {
     if (files.size() >= MAX_PENDING
         || (files.size() >= MAX_PENDING_ANCESTORS
             && unordered().mapToLong(Publication::getSerializedSize).sum() > MAX_PENDING_BYTES)) {
-      throw ApiErrors.resourceExhausted(
+      throw ErrorReason.HOST_FULL.error(
           files.size() + " snapshots wait for their upload on this host; try again later");
     }
   }
@@ -320,7 +321,7 @@ public final class SnapshotJournal {
   /** Throws if too many snapshots that a new one would come from are pending. */
   public void requireRoomAfter(KnownSet parent) {
     if (countPending(parent) >= MAX_PENDING_ANCESTORS) {
-      throw ApiErrors.resourceExhausted(
+      throw ErrorReason.HOST_FULL.error(
           MAX_PENDING_ANCESTORS
               + " snapshots of this VM wait for their upload on this host; try again later");
     }

@@ -13,12 +13,14 @@ import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -49,10 +51,10 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
   @CanIgnoreReturnValue
   private static Asset whole(Asset set) {
     if (set.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
-      throw ApiErrors.dataLoss(
+      throw ErrorReason.SAVE_DAMAGED.error(
           "id: the store has lost a file of snapshot "
               + ApiErrors.quoted(set.getId())
-              + "; the snapshot is durable again once a host that still has the file uploads it");
+              + "; the snapshot is durable again once a host that still has the file uploads it", Map.of("save_id", set.getId()));
     }
     return set;
   }
@@ -94,11 +96,11 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
               if (same.isEmpty()
                   && found.stream().noneMatch(one -> one.getChecksum().equals(last.getChecksum()))
                   && journal.pending().stream().noneMatch(replaces)) {
-                throw ApiErrors.notFound(
+                throw ErrorReason.SAVE_DISCARDED.error(
                     "id: snapshot "
                         + ApiErrors.quoted(set.getId())
                         + " was durable (fully uploaded), but has since been deleted, or lost"
-                        + " when the cluster was restored from a backup");
+                        + " when the cluster was restored from a backup", Map.of("save_id", set.getId()));
               }
               if (same.isEmpty()) {
                 found.stream()
@@ -121,7 +123,7 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
                 return reply.message().getAsset();
               }
               throw Status.fromThrowable(failure).getCode() == Status.Code.NOT_FOUND
-                  ? ApiErrors.notFound(
+                  ? ErrorReason.ASSET_NOT_FOUND.error(
                       "id: there is no set "
                           + ApiErrors.quoted(id)
                           + ", and this agent has accepted no such snapshot")

@@ -254,15 +254,24 @@ public final class UploadQueue implements AutoCloseable {
         Deadlines.after((costly ? AFTER_REFUSALS : RETRIES).pause(offline ? 1 : job.failures++));
     for (UploadJob waiting : jobs.values()) {
       if (refused && (waiting == job || waiting.waitsFor(job))) {
-        waiting.outcome.completeExceptionally(
-            status
-                .withDescription(
-                    "snapshot " + ApiErrors.quoted(id) + " stays pending on this host: " + problem)
-                .asRuntimeException());
-        waiting.outcome = new CompletableFuture<>();
+        waiting.outcome.completeExceptionally(staysPending(id, ApiErrors.of(failure)));
+waiting.outcome = new CompletableFuture<>();
       }
     }
     notifyAll();
+  }
+
+  private static StatusRuntimeException staysPending(String id, StatusRuntimeException refusal) {
+    Status status = refusal.getStatus();
+    ErrorReason given = ErrorReason.of(refusal);
+    ErrorReason reason = switch (status.getCode()) {
+          case ABORTED -> ErrorReason.SAVE_LOST;
+          case DATA_LOSS -> ErrorReason.SAVE_DAMAGED;
+          // Here CLAIM_REJECTED may only mean that the cluster is outdated, so the guest may go on.
+          default -> given == ErrorReason.OTHER || given == ErrorReason.CLAIM_REJECTED ? ErrorReason.SAVE_BLOCKED : given;
+        };
+    return reason.addTo(status.withDescription("snapshot " + ApiErrors.quoted(id) + " stays pending on this host: " + status.getDescription()).asRuntimeException(),
+        Map.of("save_id", id, ErrorReason.FULL_SNAPSHOT_REQUIRED, reason == ErrorReason.SAVE_DAMAGED ? "true" : ""));
   }
 
   /** Whether somebody has to act. A busy node or a full store may recover by itself. */
@@ -298,8 +307,8 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   public static StatusRuntimeException discarded(Publication entry) {
-    return ApiErrors.notFound(
-        "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded");
+    return ErrorReason.SAVE_DISCARDED.error(
+        "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded", Map.of("save_id", entry.getSet().getId()));
   }
 
   /** Why a snapshot is not durable yet; empty if nothing has failed. */

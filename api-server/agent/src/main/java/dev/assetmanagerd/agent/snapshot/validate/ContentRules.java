@@ -4,6 +4,7 @@ import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.set.v1.Doubt;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -24,11 +25,11 @@ record ContentRules(VmHistory history, Findings findings) {
   private void checkSize(SaveFile file) {
     long size = file.sizeBytes();
     if (size == 0 && (file.role() == FileRole.STATE || history.isCertainlyMemory(file))) {
-      throw rejected("files: %s has 0 bytes; take a full snapshot", file.name());
+      throw rejected(ErrorReason.FILE_INCOMPLETE, "files: %s has 0 bytes; take a full snapshot", file.name());
     }
     long before = inParent(file).filter(SetFile::getSecret).map(SetFile::getSizeBytes).orElse(0L);
     if (size < before && !file.isDiffOrFull() && (size == 0 || isMemory(file))) {
-      findings.rejectOrDoubt(
+      findings.rejectOrDoubt(ErrorReason.FILE_INCOMPLETE, 
           history.isFirecracker() && history.isCertainlyMemory(file),
           file.name(),
           "%s has shrunk from "
@@ -52,7 +53,7 @@ record ContentRules(VmHistory history, Findings findings) {
             : parentBytes - Diffs.bytes(file.data());
     boolean most = lostBytes > parentBytes / 2;
     if (most || (isMemory(file) && (lostBytes > 0 || parentData.isEmpty()))) {
-      findings.rejectOrDoubt(
+      findings.rejectOrDoubt(ErrorReason.FILE_INCOMPLETE, 
           most && history.isCertainlyMemory(file) && !history.isQemu(),
           file.name(),
           "%s has holes where its parent has data, as a diff has; set diff, or full if the holes are zeros");
@@ -69,7 +70,8 @@ record ContentRules(VmHistory history, Findings findings) {
               .limit(1)
               .anyMatch(this::isIndependentOfParent);
       if (!replaced && !history.request().omit().contains(name)) {
-        findings.doubt(name, doubt.getReason());
+        boolean included = history.request().mentions(name);
+findings.doubt(included ? ErrorReason.SNAPSHOT_INCONSISTENT : ErrorReason.FILE_NOT_LISTED, name, doubt.getReason());
       }
     }
   }

@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,25 +42,25 @@ record DiffRules(VmHistory history, Findings findings) {
     if (KnownSets.file(history.parent(), name)
         .filter(old -> old.getSizeBytes() == file.sizeBytes())
         .isEmpty()) {
-      throw ApiErrors.invalid(
+      throw ErrorReason.DIFF_UNUSABLE.addTo(ApiErrors.invalid(
           "files",
           name,
           "is a diff, so it needs a parent with a file of this name and of "
               + file.sizeBytes()
-              + " bytes");
+              + " bytes"), Map.of("file", name));
     }
     if (hasStalePages(file)) {
-      throw rejected("files: " + STALE, file.source().name());
+      throw rejected(ErrorReason.DIFF_UNUSABLE, "files: " + STALE, file.source().name());
     }
     List<String> bases = bases(file);
     if (!named.isEmpty() && !bases.contains(named)) {
-      throw rejected(
+      throw ErrorReason.DIFF_UNUSABLE.error(quoting(
           "parent: the diff %s lacks the changes between the given parent %s and the VM's"
               + " last snapshot %s; leave the parent out",
-          name, named, parent);
+          name, named, parent), Map.of("file", name));
     }
     if (lacksSkippedPages(file)) {
-      throw rejected("files: the diff " + LACKS_PAGES, name);
+      throw rejected(ErrorReason.DIFF_UNUSABLE, "files: the diff " + LACKS_PAGES, name);
     }
     boolean unread = record.getDiffDoubt().equals(DirectoryRecords.UNREAD);
     boolean vouchedFor =
@@ -67,7 +68,7 @@ record DiffRules(VmHistory history, Findings findings) {
             ? history.request().assumesConsistency()
             : record.hasPrepared() && named.equals(parent);
     if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
-      findings.doubt(
+      findings.doubt(ErrorReason.DIFF_UNUSABLE, 
           name,
           quoting("the diff %s may not be based on %s, because ", name, parent)
               + record.getDiffDoubt()
@@ -109,18 +110,18 @@ record DiffRules(VmHistory history, Findings findings) {
       String name = file.name();
       boolean certain = history.isFirecracker();
       if (KnownSets.file(history.parent(), name).isEmpty() && hadMemory(name)) {
-        findings.rejectOrDoubt(
+        findings.rejectOrDoubt(ErrorReason.DIFF_UNUSABLE, 
             certain,
             name,
             "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot"
                 + IF_COMPLETE);
       } else if (lacksSkippedPages(file)) {
-        findings.rejectOrDoubt(certain, name, LACKS_PAGES + IF_COMPLETE);
+        findings.rejectOrDoubt(ErrorReason.DIFF_UNUSABLE, certain, name, LACKS_PAGES + IF_COMPLETE);
       } else if (certain && hasStalePages(file)) {
-        throw rejected("files: " + STALE + IF_COMPLETE, file.source().name());
+        throw rejected(ErrorReason.DIFF_UNUSABLE, "files: " + STALE + IF_COMPLETE, file.source().name());
       } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD)
           && !history.request().assumesConsistency()) {
-        findings.doubt(
+        findings.doubt(ErrorReason.DIFF_UNUSABLE, 
             name,
             quoting("%s has holes, and may lack pages, because ", name)
                 + DirectoryRecords.UNREAD

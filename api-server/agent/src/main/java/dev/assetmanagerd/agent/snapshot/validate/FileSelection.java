@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.Inventory;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -101,7 +102,7 @@ final class FileSelection {
 
   private static void requireNoOtherLinks(FileFacts file) {
     if (file.is(Trait.HARD_LINKED)) {
-      throw rejected(
+      throw rejected(ErrorReason.FILE_UNREADABLE, 
           "files: %s has other hard links, so it may belong to somebody else; replace it with a copy. If it is a shared file of a set, name that set as the parent",
           file.name());
     }

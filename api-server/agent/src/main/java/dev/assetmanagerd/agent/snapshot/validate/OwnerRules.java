@@ -14,13 +14,16 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.storage.place.VmFiles;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
+import java.util.Map;
 
 /** The rules that apply only to SaveVm, where the agent chooses most of the files. */
 final class OwnerRules {
@@ -38,7 +41,7 @@ final class OwnerRules {
       for (String name : input.inventory().unsavedStates()) {
         if (!input.isSource(name)
             && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
-          throw rejected(
+          throw rejected(ErrorReason.FILE_NOT_LISTED, 
               "files: the VMM has written %s; list the memory and state files to save"
                   + " them, or name this file in omit (--omit) to save only the disks",
               name);
@@ -54,7 +57,7 @@ final class OwnerRules {
     if (file.role() == FileRole.DISK
         && file.sizeBytes() == 0
         && !file.isUnchangedSince(record.getPlacedMap())) {
-      throw rejected(
+      throw rejected(ErrorReason.FILE_INCOMPLETE, 
           "files: the disk %s has 0 bytes; name it in omit (--omit) to save the VM"
               + " without this disk",
           file.name());
@@ -66,7 +69,7 @@ final class OwnerRules {
     if (file.role().isOfMonitor()
         && file.isNewTo(record)
         && file.source().modifiedNanos() < preparedNanos) {
-      throw rejected(
+      throw rejected(ErrorReason.SNAPSHOT_INCONSISTENT, 
           "files: %s was written before the VM was prepared here; take a new snapshot",
           file.source().name());
     }
@@ -94,10 +97,10 @@ final class OwnerRules {
       if (history.isFirecracker() && NewDisks.hasDiskEnding(name)) {
         throw unknownRole(name);
       }
-      findings.warn(
+      findings.warn(WarningReason.FILE_ROLE_GUESSED.of(
           quoting(
               "%s counts as memory or state because of its name, so a save of only the disks drops it. If it is a disk, rename it and declare it (--disk)",
-              name));
+              name), Map.of("file", name)));
     }
   }
 
@@ -113,10 +116,10 @@ final class OwnerRules {
     KnownSet last = input.record().getLast();
     if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty()
         && input.files().stream().noneMatch(disk -> disk.isNewTo(input.record()))) {
-      findings.warn(
+      findings.warn(WarningReason.MEMORY_DROPPED.of(
           quoting(
               "no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"",
-              last.getId()));
+              last.getId())));
     }
   }
 
@@ -132,17 +135,17 @@ final class OwnerRules {
   private static void warnOfLeftOutDisks(SaveInput input, Findings findings) {
     for (String name : input.request().set().getNote().getUses().getVolumesList()) {
       if (!input.request().mentions(name)) {
-        findings.warn(
+        findings.warn(WarningReason.FILE_NOT_SAVED.of(
             quoting(
                 whyLeftOut(name, input.inventory()),
-                name));
+                name), Map.of("file", name)));
       }
     }
     if (!input.inventory().complete()) {
-      findings.warn(
+      findings.warn(WarningReason.FILE_NOT_SAVED.of(
           "the directory has "
               + VmFiles.MAX_LISTED
-              + " entries or more, so a new disk is saved only if you declare it (--disk)");
+              + " entries or more, so a new disk is saved only if you declare it (--disk)"));
     }
   }
 
@@ -164,7 +167,7 @@ final class OwnerRules {
     if (file.is(Trait.BLANK)
         && (unusedNewDisk || file.name().equals(SettingsFile.NAME))
         && !input.request().omit().contains(file.name())) {
-      throw rejected(
+      throw rejected(ErrorReason.FILE_INCOMPLETE, 
           "files: %s has lost its content, possibly in a power failure. Repeat the"
               + " prepare to write it again, or name it in omit (--omit) to save the VM without"
               + " it",

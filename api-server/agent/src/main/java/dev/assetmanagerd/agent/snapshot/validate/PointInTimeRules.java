@@ -11,8 +11,10 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.model.WarningReason;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
@@ -60,7 +62,7 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     for (SaveFile file : old) {
       // QEMU may have resumed from the prepared memory again, and have written a new state.
       if (old.size() == files.size() || !history.isAsPrepared(file.name(), file.source())) {
-        findings.doubt(
+        findings.doubt(ErrorReason.SNAPSHOT_INCONSISTENT, 
             file.name(),
             quoting(
                     "%s was written before the host rebooted, so it may not match the disks. Save only the disks, with the state file in omit (--omit)",
@@ -112,15 +114,15 @@ record PointInTimeRules(VmHistory history, Findings findings) {
       boolean muchLater = laterNanos > FLUSH_TIME.toNanos();
       if (history.request().isByOwner()
           && (history.isFirecracker() || superseded || (savedBefore && muchLater))) {
-        throw rejected(
+        throw rejected(ErrorReason.SNAPSHOT_INCONSISTENT, 
             "files: the disk %s was modified after memory and state, so the guest has run since its snapshot. Take a full snapshot, and keep the VM paused until the save returns. If the guest has not run, set assume_consistent (--assume-consistent)",
             disk.name());
       }
       if (muchLater) {
-        findings.warn(
+        findings.warn(WarningReason.SAVE_DOUBTFUL.of(
             quoting(
                 "the disk %s was modified after memory and state; if the guest has run since its snapshot, resuming this save can corrupt that disk",
-                disk.name()));
+                disk.name()), Map.of("file", disk.name())));
       }
     }
   }
@@ -168,14 +170,14 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     boolean onlyDisks = areDisks(changed);
     // A resumed QEMU leaves its memory file alone, and writes the memory into the state.
     if (oldMemory && (!history.isQemu() || onlyDisks || oldState)) {
-      findings.rejectOrDoubt(
+      findings.rejectOrDoubt(ErrorReason.SNAPSHOT_INCONSISTENT, 
           oldState
               || history.isFirecracker()
               || (onlyDisks && history.isCertainlyMemory(memory.get(0))),
           memory.get(0).name(),
           problem);
     } else if (oldState) {
-      findings.rejectOrDoubt(history.input().isSavedByQemu(), state.get(0).name(), problem);
+      findings.rejectOrDoubt(ErrorReason.SNAPSHOT_INCONSISTENT, history.input().isSavedByQemu(), state.get(0).name(), problem);
     }
   }
 

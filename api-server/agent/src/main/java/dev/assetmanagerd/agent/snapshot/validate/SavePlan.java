@@ -4,6 +4,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.set.v1.Doubt;
 import java.util.List;
 
@@ -22,5 +23,5 @@ public record SavePlan(
     List<PlannedFile> files,
     List<Asset> members,
     List<Doubt> doubts,
-    List<String> warnings,
+    List<Warning> warnings,
     DirectoryRecord nextRecord) {}

@@ -67,10 +67,8 @@ public final class Validation {
     new PointInTimeRules(history, findings).check();
     content.inheritDoubts();
     new MissingFileRules(history, findings).check(files);
-    if (request.isByOwner() && !findings.doubts().isEmpty()) {
-      throw ApiErrors.failedPrecondition("files: " + findings.doubts().get(0).getReason());
-    }
-    return new SavePlan(
+    if (request.isByOwner()) { findings.requireNoDoubt(); }
+return new SavePlan(
         request,
         history.parent(),
         history.origin(),

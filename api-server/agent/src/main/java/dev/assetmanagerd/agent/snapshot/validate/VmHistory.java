@@ -1,7 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.validate;
 
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
-import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.Maps;
@@ -14,6 +13,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
@@ -52,10 +52,10 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
     if (hasRecordedFile
         && !fits
         && (record.hasPrepared() || input.files().stream().anyMatch(SaveFile::isDiff))) {
-      throw rejected(
+      throw ErrorReason.DIRECTORY_IN_USE.error(quoting(
           "parent: the VM in this directory does not come from the given parent %s, but"
               + " from %s; leave the parent out, or use a new directory for another VM",
-          named, record.getLast().getId());
+          named, record.getLast().getId()));
     }
     return hasRecordedFile && fits;
   }
