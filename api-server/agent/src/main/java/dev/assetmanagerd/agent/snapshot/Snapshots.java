@@ -114,7 +114,7 @@ public record Snapshots(
     for (Publication entry : journal.pending()) {
       if (entry.getSet().hasLease() && wanted.test(entry.getSet().getLease())) {
         try {
-          any |= journal.update(entry, released -> released.setLeaseReleased(true));
+          any |= journal.markLeaseReleased(entry);
         } catch (IOException e) {
           throw ApiErrors.unavailable(
               "this agent cannot record the release of the snapshot's lease: "

@@ -155,7 +155,7 @@ class HistoryRulesTest extends SaveFixture {
               .clearPublished()
               .clearOffered()
               .build());
-      journal.end(journal.pending().get(0), ended -> ended.setDiscarded(true));
+      journal.discard(journal.pending().get(0), ended -> {});
       restart();
       records.sweep();
       assertThat(records.find(directory)).map(DirectoryRecord::getLast).hasValue(record.getLast());
@@ -281,7 +281,7 @@ class HistoryRulesTest extends SaveFixture {
     assertThat(warnings(second)).singleElement().asString().contains("stays pending");
     assertThat(lineage.newest(journal.pendingOf("web"), GetSetResponse.getDefaultInstance()))
         .hasValue(first);
-    journal.update(second, entry -> entry.setLost("overtaken"));
+    journal.markLost(second, "overtaken");
     assertThat(lineage.lost(publish(call))).hasValue("overtaken");
     assertThat(lineage.lost(first)).isEmpty();
   }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.agent.snapshot.journal.JournalFixture;
 import dev.assetmanagerd.api.v1.Asset;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -24,7 +25,7 @@ class IncompleteFileTest extends SaveFixture {
   @Test
   void holesAreNeverTrustedIfTheCacheLacksTheParent() throws IOException {
     pause(0, 1, 2, 3);
-    journal.end(
+    JournalFixture.change(journal, 
         publish(request()),
         entry ->
             entry

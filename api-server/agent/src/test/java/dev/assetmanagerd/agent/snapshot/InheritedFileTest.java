@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.agent.snapshot.journal.JournalFixture;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -117,6 +118,6 @@ class InheritedFileTest extends SaveFixture {
     KnownSet.Builder set = save.getContent().toBuilder();
     set.addMembersBuilder().setId("lost").setChecksum(checksum).setSizeBytes(PAGES * PAGE);
     set.getVariantBuilder().getFilesBuilder(0).setAssetId("lost").setChecksum(checksum);
-    journal.end(save, entry -> entry.setDurable(Asset.getDefaultInstance()).setContent(set));
+    JournalFixture.change(journal, save, entry -> entry.setDurable(Asset.getDefaultInstance()).setContent(set));
   }
 }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.agent.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.agent.snapshot.journal.JournalFixture;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import java.io.IOException;
@@ -64,7 +65,7 @@ class NamedParentTest extends SaveFixture {
   void linkToTheParentsMemoryIsOutdatedBesideANewState() throws IOException {
     String checksum = "a".repeat(64);
     // Only a file that has an asset can be inherited through a link.
-    journal.update(
+    JournalFixture.change(journal, 
         parent,
         entry ->
             entry

@@ -52,7 +52,7 @@ class PendingChainTest extends SaveFixture {
   }
 
   private void assertResumes() throws IOException {
-    try (LocalBlob bytes = journal.hold(last.getContent(), "memory")) {
+    try (LocalBlob bytes = journal.saved().hold(last.getContent(), "memory")) {
       assertThat(Arrays.mismatch(Files.readAllBytes(bytes.path()), memory)).isEqualTo(-1);
     }
   }
@@ -71,7 +71,7 @@ class PendingChainTest extends SaveFixture {
   private void discardAllButTheLast() throws IOException {
     for (Publication entry : journal.pending()) {
       if (entry.getNumber() < last.getNumber()) {
-        journal.end(entry, ended -> ended.setDiscarded(true));
+        journal.discard(entry, ended -> {});
       }
     }
   }

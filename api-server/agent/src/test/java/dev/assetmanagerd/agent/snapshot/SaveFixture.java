@@ -316,7 +316,7 @@ abstract class SaveFixture {
 
   /** The bytes that a resume of a save would get. */
   String stored(Publication save, String name) throws IOException {
-    try (LocalBlob bytes = journal.hold(save.getContent(), name)) {
+    try (LocalBlob bytes = journal.saved().hold(save.getContent(), name)) {
       return Files.readString(bytes.path());
     }
   }

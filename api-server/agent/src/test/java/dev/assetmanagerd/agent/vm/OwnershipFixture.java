@@ -116,7 +116,7 @@ abstract class OwnershipFixture {
 
   void upload(Publication save) throws IOException {
     cluster.vm.getHeadBuilder().setId(save.getToken());
-    journal.end(save, entry -> entry.setDurable(Asset.getDefaultInstance()));
+    journal.markDurable(save, Asset.getDefaultInstance(), save.getContent(), ended -> {});
   }
 
   static void assertFails(Code code, String text, ThrowingCallable call) {

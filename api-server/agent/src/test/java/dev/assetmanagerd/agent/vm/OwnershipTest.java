@@ -79,9 +79,9 @@ class OwnershipTest extends OwnershipFixture {
   void discardedSaveGivesWayToThePendingOneBeforeItAndThenToTheHead() throws Exception {
     prepare("/a");
     Publication first = save("s1", false);
-    journal.end(save("s2", false), entry -> entry.setDiscarded(true));
+    journal.discard(save("s2", false), ended -> {});
     assertThat(claim().getLastSave()).isEqualTo("s1");
-    journal.end(first, entry -> entry.setDiscarded(true));
+    journal.discard(first, ended -> {});
     assertNoOfflineResume();
     assertThat(prepare("/b").getLastSave()).isEqualTo("head");
   }
@@ -89,7 +89,7 @@ class OwnershipTest extends OwnershipFixture {
   @Test
   void lostSaveIsNotResumedOffline() throws Exception {
     prepare("/a");
-    journal.update(save("s1", true), entry -> entry.setLost("released by force"));
+    journal.markLost(save("s1", true), "released by force");
     assertNoOfflineResume();
   }
 

@@ -217,7 +217,7 @@ public final class Capture implements AutoCloseable {
             .filter(old -> old.getSizeBytes() == source.sizeBytes())
             .isEmpty()
         ? Optional.empty()
-        : journal.asParent(plan.parent(), name, false).map(base -> asBase(name, base));
+        : journal.saved().asParent(plan.parent(), name, false).map(base -> asBase(name, base));
   }
 
   /**

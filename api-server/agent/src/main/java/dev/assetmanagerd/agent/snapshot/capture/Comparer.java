@@ -25,7 +25,7 @@ public final class Comparer {
       throws IOException {
     Map<String, List<Data>> parentData = new HashMap<>();
     for (SaveFile file : history.possibleDiffs()) {
-      try (ParentFile old = journal.asParent(history.parent(), file.name(), false).orElse(null)) {
+      try (ParentFile old = journal.saved().asParent(history.parent(), file.name(), false).orElse(null)) {
         if (old != null) {
           parentData.put(file.name(), old.layers().data());
         }
@@ -35,7 +35,7 @@ public final class Comparer {
     }
     Set<String> differentLinks = new HashSet<>();
     for (var link : history.linksToCompare().entrySet()) {
-      try (LocalBlob stored = journal.hold(history.origin(), link.getKey())) {
+      try (LocalBlob stored = journal.saved().hold(history.origin(), link.getKey())) {
         if (!directory.file(link.getValue().name()).hasBytesOf(stored.path())) {
           differentLinks.add(link.getKey());
         }

@@ -35,7 +35,7 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
   ParentFile linkBase(KnownSet parent, PlannedFile diff, UnaryOperator<ParentFile> form)
       throws IOException {
     try {
-      Optional<ParentFile> local = journal.asParent(parent, diff.name(), true).map(form);
+      Optional<ParentFile> local = journal.saved().asParent(parent, diff.name(), true).map(form);
       if (local.isPresent() && linkOrClose(local.get(), diff)) {
         return local.get();
       }
@@ -80,7 +80,7 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
   void linkPlain(KnownSet set, PlannedFile file) throws IOException {
     String name = file.name();
     Path link = files.path(name, Form.LINK);
-    try (ParentFile local = journal.asParent(set, name, true).orElse(null)) {
+    try (ParentFile local = journal.saved().asParent(set, name, true).orElse(null)) {
       if (local != null && local.isPlain()) {
         local.linkInto(files, name);
         return;
@@ -91,11 +91,11 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
           prepared.copyTo(link);
         }
       } else {
-        try (LocalBlob fetched = journal.hold(set, name)) {
+        try (LocalBlob fetched = journal.saved().hold(set, name)) {
           Files.createLink(link, fetched.path());
         }
       }
     }
-    journal.checksum(set, name).ifPresent(checksum -> files.expect(name, Form.LINK, checksum));
+    journal.saved().checksum(set, name).ifPresent(checksum -> files.expect(name, Form.LINK, checksum));
   }
 }

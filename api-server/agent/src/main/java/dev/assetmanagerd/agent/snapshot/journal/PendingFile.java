@@ -201,7 +201,7 @@ public record PendingFile(
     }
     // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
     if (isLinkUntouched() && files.checksum(name, Form.LINK).isEmpty()) {
-      Optional<Checksum> known = journal.checksum(linkedSet(), name);
+      Optional<Checksum> known = journal.saved().checksum(linkedSet(), name);
       files.expect(
           name,
           Form.LINK,
@@ -311,7 +311,7 @@ public record PendingFile(
         files
             .checksum(name, Form.LINK)
             .filter(any -> isInherited() || file.equals(path(Form.LINK)))
-            .or(() -> journal.checksum(linkedSet(), name));
+            .or(() -> journal.saved().checksum(linkedSet(), name));
     return expected.isPresent()
         ? PendingFiles.matches(file, expected.get())
         : !file.equals(path(Form.LINK)) || isLinkUntouched();
@@ -324,7 +324,7 @@ public record PendingFile(
     }
     LocalBlob parent;
     try {
-      parent = journal.holdVerified(linkedSet(), name);
+      parent = journal.saved().holdVerified(linkedSet(), name);
     } catch (StatusRuntimeException e) {
       throw switch (e.getStatus().getCode()) {
         case NOT_FOUND, DATA_LOSS ->

@@ -4,13 +4,11 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
-import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
-import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
 import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
@@ -20,8 +18,8 @@ import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -217,65 +215,9 @@ public final class SnapshotJournal {
     return later.getContent().getMarksList().contains(earlier.getToken());
   }
 
-  /** What the plain bytes of a set's file must match, if that is known. */
-  public Optional<Checksum> checksum(KnownSet set, String name) {
-    return pendingFile(set, name)
-        .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
-        .or(
-            () ->
-                KnownSets.file(current(set), name)
-                    .flatMap(file -> durableSets.checksum(current(set), file)));
-  }
-
-  /** Empty unless the set is a pending save. */
-  public Optional<PendingFile> pendingFile(KnownSet set, String name) {
-    return find(set.getPublication())
-        .filter(SnapshotJournal::isPending)
-        .flatMap(entry -> files(entry).map(own -> new PendingFile(this, entry, own, name)));
-  }
-
-  /**
-   * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
-   * that the store has, too.
-   *
-   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
-   *     bytes
-   */
-  public Optional<ParentFile> asParent(KnownSet set, String name, boolean checked)
-      throws IOException {
-    PendingFile file = pendingFile(set, name).orElse(null);
-    if (file == null || !file.files().retain()) {
-      return durableSets.asParent(current(set), KnownSets.file(current(set), name).orElseThrow());
-    }
-    try {
-      return file.asParent(checked);
-    } finally {
-      file.files().release();
-    }
-  }
-
-  /** Returns the plain bytes of a set's file, from wherever they are. */
-  public LocalBlob hold(KnownSet set, String name) throws IOException {
-    Optional<LocalBlob> pending = holdPending(set, name);
-    return pending.isPresent() ? pending.get() : durableSets.hold(current(set), name);
-  }
-
-  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
-  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
-    Optional<LocalBlob> pending = holdPending(set, name);
-    return pending.isPresent() ? pending.get() : durableSets.holdVerified(current(set), name);
-  }
-
-  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
-    PendingFile file = pendingFile(set, name).orElse(null);
-    if (file == null || !file.files().retain()) {
-      return Optional.empty();
-    }
-    try {
-      return Optional.of(file.hold());
-    } finally {
-      file.files().release();
-    }
+  /** The files of pending and durable sets alike. */
+  public SavedFiles saved() {
+    return new SavedFiles(this, durableSets);
   }
 
   /** The names in the cache that the next diffs of this host's VMs may apply to. */
@@ -346,9 +288,49 @@ public final class SnapshotJournal {
     return entry;
   }
 
+  /** Records the packs that were written, so that all attempts send the same request. */
+  public void setPlan(Publication entry, Variant plan) throws IOException {
+    update(entry, next -> next.setPlan(plan));
+  }
+
+  /** Call it before replacing the packs. */
+  public void clearPlan(Publication entry) throws IOException {
+    if (find(entry.getToken()).filter(Publication::hasPlan).isPresent()) {
+      update(entry, Publication.Builder::clearPlan);
+    }
+  }
+
+  /** The store lacks this member, so the next plan must not build on it. */
+  public void markMemberLost(Publication entry, String assetId) throws IOException {
+    update(entry, next -> next.addLostIds(assetId));
+  }
+
+  /** The save can never become its VM's newest. */
+  public void markLost(Publication entry, String why) throws IOException {
+    update(entry, next -> next.setConflict(true).setLost(why));
+  }
+
+  public void markDamaged(Publication entry) throws IOException {
+    update(entry, next -> next.setDamaged(true));
+  }
+
+  /** Returns false if the save is not pending any more. */
+  public boolean markLeaseReleased(Publication entry) throws IOException {
+    return update(entry, next -> next.setLeaseReleased(true));
+  }
+
+  /** @param beforeWrite sees the final entry, while nobody else can change it */
+  public void markDurable(Publication entry, Asset set, KnownSet stored, Consumer<PublicationOrBuilder> beforeWrite) throws IOException {
+    end(entry, ended -> beforeWrite.accept(ended.setDurable(set).setContent(stored)));
+  }
+
+  public void discard(Publication entry, Consumer<PublicationOrBuilder> beforeWrite) throws IOException {
+    end(entry, ended -> beforeWrite.accept(ended.setDiscarded(true)));
+  }
+
   /** Changes an entry. Returns false if it is not pending any more. */
   @CanIgnoreReturnValue
-  public synchronized boolean update(Publication entry, Consumer<Publication.Builder> change)
+  synchronized boolean update(Publication entry, Consumer<Publication.Builder> change)
       throws IOException {
     Optional<Publication.Builder> now =
         find(entry.getToken()).filter(SnapshotJournal::isPending).map(Publication::toBuilder);
@@ -363,7 +345,7 @@ public final class SnapshotJournal {
   }
 
   /** Makes an entry durable or discarded, and deletes its files. */
-  public void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
+  void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
     directories.flush(entry.getDirectory());
     update(
         entry,

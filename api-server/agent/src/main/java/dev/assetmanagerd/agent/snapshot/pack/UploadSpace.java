@@ -82,7 +82,7 @@ public record UploadSpace(
 
   /** Whether a set's file has layers, or is pending and may get or build on some. */
   private boolean mayHaveLayers(KnownSet set, String name) {
-    PendingFile file = journal.pendingFile(set, name).orElse(null);
+    PendingFile file = journal.saved().pendingFile(set, name).orElse(null);
     return file == null
         ? KnownSets.file(journal.current(set), name).filter(Manifests::isLayered).isPresent()
         : Encoding.of(file.entry(), name, acceptsLayers) == Encoding.LAYERS
@@ -91,7 +91,7 @@ public record UploadSpace(
 
   /** The pages in which a set's file differs from the base of its next pack, if that is known. */
   private Optional<List<Data>> changesSinceBase(KnownSet set, String name) throws IOException {
-    PendingFile file = journal.pendingFile(set, name).orElse(null);
+    PendingFile file = journal.saved().pendingFile(set, name).orElse(null);
     if (file == null) {
       Optional<SetFile> stored = KnownSets.file(journal.current(set), name);
       return stored.isEmpty()

@@ -248,13 +248,11 @@ public final class UploadAttempt implements SavePacker.Target {
       }
       if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
         Optional<String> lost = ErrorReason.subjectOf(e).filter(existing::containsKey);
-        journal.update(entry, next -> lost.ifPresent(next::addLostIds));
+        if (lost.isPresent()) { journal.markMemberLost(entry, lost.get()); }
         throw ApiErrors.unavailable(String.valueOf(e.getStatus().getDescription()));
       }
       if (e.getStatus().getCode() == Status.Code.ABORTED) {
-        journal.update(
-            entry,
-            next -> next.setConflict(true).setLost(String.valueOf(e.getStatus().getDescription())));
+        journal.markLost(entry, String.valueOf(e.getStatus().getDescription()));
       }
       askCluster();
       throw plan.getFilesList().stream().allMatch(this::hasMembers)

@@ -9,6 +9,7 @@ import dev.assetmanagerd.agent.snapshot.upload.UploadJob.Obstacle;
 import dev.assetmanagerd.agent.snapshot.upload.UploadJob.State;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
@@ -170,11 +171,11 @@ public final class UploadQueue implements AutoCloseable {
       Asset set = send(upload, entry, claims);
       failPoints.hit(FailPoint.PUBLISH_AFTER_UPLOAD);
       KnownSet stored = upload.keep(set, claims);
-      journal.end(entry, ended -> releaseLease(ended.setDurable(set).setContent(stored)));
+      journal.markDurable(entry, set, stored, this::releaseLease);
       return set;
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.DATA_LOSS && !entry.getDamaged()) {
-        journal.update(entry, next -> next.setDamaged(true));
+        journal.markDamaged(entry);
       }
       throw e;
     }
@@ -197,16 +198,14 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
-    if (journal.find(entry.getToken()).orElseThrow().hasPlan()) {
-      journal.update(entry, Publication.Builder::clearPlan); // its packs are replaced now
-    }
-    Variant plan = upload.newPlan();
-    journal.update(entry, planned -> planned.setPlan(plan));
+    journal.clearPlan(entry);
+Variant plan = upload.newPlan();
+    journal.setPlan(entry, plan);
     return plan;
   }
 
   /** An attempt that began before the release may have taken the lease. */
-  private void releaseLease(Publication.Builder ended) {
+  private void releaseLease(PublicationOrBuilder ended) {
     if (ended.getSet().hasLease() && (ended.getLeaseReleased() || ended.getDiscarded())) {
       leases.release(ended.getSet().getLease().getLeaseId(), Map.of());
     }
@@ -341,7 +340,7 @@ waiting.outcome = new CompletableFuture<>();
     UploadJob job = stopForDiscard(entry);
     if (job != null) {
       try {
-        journal.end(entry, ended -> releaseLease(ended.setDiscarded(true)));
+        journal.discard(entry, this::releaseLease);
         ended(job).completeExceptionally(discarded(entry));
       } finally {
         synchronized (this) {

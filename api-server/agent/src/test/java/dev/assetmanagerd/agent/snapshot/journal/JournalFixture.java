@@ -36,6 +36,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
@@ -187,8 +188,8 @@ public abstract class JournalFixture {
   @CanIgnoreReturnValue
   Publication acceptLinked(Publication.Builder entry, PendingFiles files, KnownSet parent)
       throws IOException {
-    journal.hold(parent, MEMORY).close();
-    try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
+    journal.saved().hold(parent, MEMORY).close();
+    try (ParentFile old = journal.saved().asParent(parent, MEMORY, true).orElseThrow()) {
       link(old, entry, files);
     }
     return journal.accept(entry.setParent(parent).build(), files);
@@ -220,5 +221,16 @@ public abstract class JournalFixture {
         CheckedFiles.encode(entry.toBuilder().clearChecksums().clearLinked().build()));
     Files.delete(temp.resolve("cache/pending/" + entry.getToken() + "/entry"));
     restart();
+  }
+
+/** Puts an entry into any state, such as one that only a cluster could bring about. */
+  public static void change(SnapshotJournal journal, Publication entry, Consumer<Publication.Builder> change) throws IOException {
+    Publication.Builder changed = entry.toBuilder();
+    change.accept(changed);
+    if (SnapshotJournal.isPending(changed.build())) {
+      journal.update(entry, change);
+    } else {
+      journal.end(entry, change);
+    }
   }
 }

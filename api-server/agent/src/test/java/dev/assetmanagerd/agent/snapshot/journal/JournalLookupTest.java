@@ -49,8 +49,8 @@ class JournalLookupTest extends JournalFixture {
   @Test
   void checksumOfAPendingDiffIsThatOfItsMergedBytes() throws IOException {
     KnownSet set = acceptDiff(1, durable()).getContent();
-    try (LocalBlob merged = journal.hold(set, MEMORY)) {
-      assertThat(journal.checksum(set, MEMORY))
+    try (LocalBlob merged = journal.saved().hold(set, MEMORY)) {
+      assertThat(journal.saved().checksum(set, MEMORY))
           .contains(PendingFiles.checksumOf(SparseCrc.of(merged.path())));
     }
   }

@@ -67,7 +67,7 @@ class PendingFileTest extends JournalFixture {
     restart();
     assertLost(1);
     assertLost(2);
-    assertThat(journal.asParent(full.getContent(), MEMORY, true)).isEmpty();
+    assertThat(journal.saved().asParent(full.getContent(), MEMORY, true)).isEmpty();
   }
 
   @ParameterizedTest
@@ -91,7 +91,7 @@ class PendingFileTest extends JournalFixture {
   @EnumSource(Harm.class)
   void damagedBaseIsFetchedAgain(Harm harm) throws IOException {
     var unused = journal.accept(draft(1).setParent(durable()).build(), copy(1, Form.PLAIN));
-    try (LocalBlob base = journal.hold(durable(), MEMORY)) {
+    try (LocalBlob base = journal.saved().hold(durable(), MEMORY)) {
       harm.to(base.path());
     }
     assertPacks(1);
@@ -173,7 +173,7 @@ class PendingFileTest extends JournalFixture {
         draft(2)
             .setParent(parent)
             .putDiffs(MEMORY, KnownSets.diff(List.of(new Data(0, PAGE))).build());
-    try (ParentFile old = journal.asParent(parent, MEMORY, true).orElseThrow()) {
+    try (ParentFile old = journal.saved().asParent(parent, MEMORY, true).orElseThrow()) {
       assertThat(old.links()).hasSize(2);
       assertThat(old.links().get(0).blob().path())
           .hasSameBinaryContentAs(temp.resolve("store/pack"));
@@ -302,7 +302,7 @@ class PendingFileTest extends JournalFixture {
   @Test
   void pageThatMatchesOnlyADamagedBaseIsStored() throws IOException {
     var unused = journal.accept(draft(1).setParent(durable()).build(), copy(1, Form.PLAIN));
-    try (LocalBlob base = journal.hold(durable(), MEMORY)) {
+    try (LocalBlob base = journal.saved().hold(durable(), MEMORY)) {
       FileTime time = Files.getLastModifiedTime(base.path());
       FileModes.setPermissions(base.path(), "rw-------");
       Files.setLastModifiedTime(Files.write(base.path(), memory(1)), time);

@@ -1,0 +1,74 @@
+package dev.assetmanagerd.agent.snapshot.journal;
+
+import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import java.io.IOException;
+import java.util.Optional;
+
+/** Finds a set's file, in a pending save or else in the cache or the cluster. Thread-safe; blocks. */
+public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
+/** What the plain bytes of a set's file must match, if that is known. */
+  public Optional<Checksum> checksum(KnownSet set, String name) {
+    return pendingFile(set, name)
+        .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
+        .or(
+            () ->
+                KnownSets.file(journal.current(set), name)
+                    .flatMap(file -> durableSets.checksum(journal.current(set), file)));
+  }
+
+  /** Empty unless the set is a pending save. */
+  public Optional<PendingFile> pendingFile(KnownSet set, String name) {
+    return journal.find(set.getPublication())
+        .filter(SnapshotJournal::isPending)
+        .flatMap(entry -> journal.files(entry).map(own -> new PendingFile(journal, entry, own, name)));
+  }
+
+  /**
+   * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
+   * that the store has, too.
+   *
+   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
+   *     bytes
+   */
+  public Optional<ParentFile> asParent(KnownSet set, String name, boolean checked)
+      throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return durableSets.asParent(journal.current(set), KnownSets.file(journal.current(set), name).orElseThrow());
+    }
+    try {
+      return file.asParent(checked);
+    } finally {
+      file.files().release();
+    }
+  }
+
+  /** Returns the plain bytes of a set's file, from wherever they are. */
+  public LocalBlob hold(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.hold(journal.current(set), name);
+  }
+
+  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
+  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.holdVerified(journal.current(set), name);
+  }
+
+  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
+    PendingFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(file.hold());
+    } finally {
+      file.files().release();
+    }
+  }
+
+  }
