@@ -108,7 +108,7 @@ final class VmParts {
         SWEEP_INTERVAL,
         () -> {
           directories.sweep();
-directories.noteReleased(service.ownerDirectories());
+          directories.noteReleased(service.ownerDirectories());
           directories.forgetAbsent(service.ownerDirectories());
           journal.trim(with.clock().instant());
           publisher.discardExpired();

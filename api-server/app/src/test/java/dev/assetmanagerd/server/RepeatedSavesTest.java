@@ -132,7 +132,7 @@ class RepeatedSavesTest extends VmFixture {
     assertResumesElsewhere();
   }
 
-@Test
+  @Test
   void cachesKeepNothingOfADeletedVmEvenIfItsDirectoriesStay() throws Exception {
     boot("deleted", 2, "");
     save(host, name, change(1));
@@ -145,13 +145,18 @@ class RepeatedSavesTest extends VmFixture {
     }
   }
 
-@Test
+  @Test
   void rejectionSaysWhyAndWhetherAFullSnapshotMustFollow() throws Exception {
     boot("reasons", 2, "");
     Files.delete(vm(host, "vm/saved"));
-    assertThat(call(host, "Save", name, PAUSED).body()).contains("FILE_NOT_FOUND").containsPattern("\"file\": ?\"saved\"").doesNotContain("full_snapshot_required");
+    assertThat(call(host, "Save", name, PAUSED).body())
+        .contains("FILE_NOT_FOUND")
+        .containsPattern("\"file\": ?\"saved\"")
+        .doesNotContain("full_snapshot_required");
     limitTo(1.02);
-    assertThat(call(host, "Save", name, change(1)).body()).contains("QUOTA_EXCEEDED", "full_snapshot_required");
-    assertThat(call(host, "Save", name, change(1)).body()).contains("DIFF_UNUSABLE", "full_snapshot_required");
+    assertThat(call(host, "Save", name, change(1)).body())
+        .contains("QUOTA_EXCEEDED", "full_snapshot_required");
+    assertThat(call(host, "Save", name, change(1)).body())
+        .contains("DIFF_UNUSABLE", "full_snapshot_required");
   }
 }

@@ -16,7 +16,7 @@ public final class ScratchFileSystem implements AutoCloseable {
   private final Path image;
   private final Path directory;
   private String imageOptions = "defaults";
-private boolean mounted;
+  private boolean mounted;
 
   private ScratchFileSystem(Path temp) throws IOException {
     this(temp.resolve("image"), Files.createDirectory(temp.resolve("mnt")));

@@ -10,16 +10,20 @@ public final class Ext4Options {
   private Ext4Options() {}
 
   /**
-   * Whether a write into preallocated space may also write zeros around it, which ext4 does to avoid small extents. True if the options cannot be read.
+   * Whether a write into preallocated space may also write zeros around it, which ext4 does to
+   * avoid small extents. True if the options cannot be read.
    */
   public static boolean mayFillGaps(Path file) {
     try {
       long device = (long) Files.getAttribute(file, "unix:dev");
       long major = (device >> 8) & 0xfff;
       long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
-      Path name = Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
-      List<String> options = Files.readAllLines(Path.of("/proc/fs/ext4", String.valueOf(name), "options"));
-      return options.contains("data=journal") || !options.containsAll(List.of("delalloc", "dioread_nolock"));
+      Path name =
+          Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
+      List<String> options =
+          Files.readAllLines(Path.of("/proc/fs/ext4", String.valueOf(name), "options"));
+      return options.contains("data=journal")
+          || !options.containsAll(List.of("delalloc", "dioread_nolock"));
     } catch (IOException e) {
       return true;
     }

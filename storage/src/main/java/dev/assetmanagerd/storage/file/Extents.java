@@ -23,7 +23,7 @@ public final class Extents {
   private static final int FLUSH_FIRST = 1;
   private static final int LAST = 1;
   private static final int UNWRITTEN = 0x800;
-private static final int SHARED = 0x2000;
+  private static final int SHARED = 0x2000;
   private static final int HEAD_WORDS = 4;
   private static final int EXTENT_WORDS = 7;
   private static final int BATCH = 512;

@@ -10,7 +10,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells whether a file is unchanged: it is if two versions are equal. This misses damage on the device, and may miss writes through a mapping.
+ * Tells whether a file is unchanged: it is if two versions are equal. This misses damage on the
+ * device, and may miss writes through a mapping.
  *
  * @param key identifies the inode
  */
@@ -24,6 +25,9 @@ public record FileVersion(@Nullable Object key, long size, FileTime time) {
   /** Also changes with links and permissions, and if a writer restores the modification time. */
   public static FileVersion strict(Path file) throws IOException {
     Map<String, Object> now = Files.readAttributes(file, "unix:fileKey,size,ctime");
-    return new FileVersion(now.get("fileKey"), (long) Objects.requireNonNull(now.get("size")), (FileTime) Objects.requireNonNull(now.get("ctime")));
+    return new FileVersion(
+        now.get("fileKey"),
+        (long) Objects.requireNonNull(now.get("size")),
+        (FileTime) Objects.requireNonNull(now.get("ctime")));
   }
 }

@@ -244,8 +244,7 @@ public final class SparseFiles {
     }
     Instant settled = Clock.systemUTC().instant().minus(SETTLED);
     data = findData(file);
-    if (data.size() <= MAX_KNOWN_PARTS
-        && version.time().toInstant().isBefore(settled)) {
+    if (data.size() <= MAX_KNOWN_PARTS && version.time().toInstant().isBefore(settled)) {
       if (KNOWN_DATA.size() >= MAX_KNOWN_FILES) {
         KNOWN_DATA.clear();
       }

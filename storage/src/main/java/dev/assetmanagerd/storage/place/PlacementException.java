@@ -21,10 +21,10 @@ public final class PlacementException extends IOException {
     SOURCE_MISSING,
     /** The source changed while it was copied. */
     SOURCE_CHANGED,
-/** A VM has written to a file while it was being saved. */
-NOT_PAUSED,
-/** The file system cannot tell exactly which pages of a diff were written. */
-INEXACT_HOLES,
+    /** A VM has written to a file while it was being saved. */
+    NOT_PAUSED,
+    /** The file system cannot tell exactly which pages of a diff were written. */
+    INEXACT_HOLES,
     /** The file system of the target is full. */
     NO_SPACE,
     /** Files cannot be given to the owner that was asked for. */
@@ -38,11 +38,11 @@ INEXACT_HOLES,
   }
 
   private final Reason reason;
-private String fileName = "";
+  private String fileName = "";
 
   PlacementException(Reason reason, Path path, String what, @Nullable Throwable cause) {
     this(reason, path + ": " + what, cause);
-fileName = Objects.toString(path.getFileName(), "");
+    fileName = Objects.toString(path.getFileName(), "");
   }
 
   PlacementException(Reason reason, String message, @Nullable Throwable cause) {
@@ -55,6 +55,8 @@ fileName = Objects.toString(path.getFileName(), "");
     return reason;
   }
 
-/** The last part of the path that this is about; may be empty. */
-public String fileName() { return fileName; }
+  /** The last part of the path that this is about; may be empty. */
+  public String fileName() {
+    return fileName;
+  }
 }

@@ -133,7 +133,8 @@ public final class VmFile {
     }
     FileStore disk = Files.getFileStore(held.path());
     if (!EXACT_HOLES.contains(disk.type()) || disk.getBlockSize() > SparseFiles.BLOCK_BYTES) {
-      throw refused(Reason.INEXACT_HOLES, 
+      throw refused(
+          Reason.INEXACT_HOLES,
           "is on a file system of type %s with blocks of %d bytes; a diff needs ext4, XFS or Btrfs with blocks of at most 4096 bytes"
               .formatted(disk.type(), disk.getBlockSize()));
     }
@@ -148,7 +149,9 @@ public final class VmFile {
       data = SparseFiles.findExactData(held.path());
     }
     if (disk.type().equals("ext4") && mayHaveFilledGaps()) {
-      throw refused(Reason.INEXACT_HOLES, "seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff");
+      throw refused(
+          Reason.INEXACT_HOLES,
+          "seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff");
     }
     exactHoles = true;
   }
@@ -269,6 +272,7 @@ public final class VmFile {
     return refused(Reason.NOT_PAUSED, "has changed while it was read; pause the VM first");
   }
 
-  private PlacementException refused(Reason reason, String why) { return new PlacementException(reason, held.name(), why, null);
+  private PlacementException refused(Reason reason, String why) {
+    return new PlacementException(reason, held.name(), why, null);
   }
 }

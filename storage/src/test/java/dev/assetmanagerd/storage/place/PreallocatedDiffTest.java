@@ -26,7 +26,8 @@ class PreallocatedDiffTest {
   @TempDir Path temp;
 
   @ParameterizedTest
-  @ValueSource(strings = {"defaults", "dioread_nolock", "nodelalloc", "data=journal", "dioread_lock"})
+  @ValueSource(
+      strings = {"defaults", "dioread_nolock", "nodelalloc", "data=journal", "dioread_lock"})
   void diffHasExactlyTheWrittenPagesOrIsRejected(String options) throws Exception {
     try (ScratchFileSystem disk = ScratchFileSystem.ext4(temp, options)) {
       for (int end : List.of(PAGES / 2, PAGES)) {

@@ -117,9 +117,10 @@ public final class SnapshotPublisher {
         received,
         inventory -> {
           if (!inventory.record().getInstance().equals(owner.getInstance())) {
-            throw ErrorReason.DIRECTORY_UNUSABLE.error(quoting(
-                "name: the VM was prepared in %s, but that directory has been replaced",
-                owner.getPath()));
+            throw ErrorReason.DIRECTORY_UNUSABLE.error(
+                quoting(
+                    "name: the VM was prepared in %s, but that directory has been replaced",
+                    owner.getPath()));
           }
           return VmSave.request(call, claim, inventory);
         });
@@ -159,7 +160,11 @@ public final class SnapshotPublisher {
       if (earlier.isEmpty()) {
         directories.recordUnread(path, named);
       }
-      return earlier.orElseThrow(() -> named.stream().allMatch(SnapshotFile::getDisk) ? explained(e) : needingFull(explained(e)));
+      return earlier.orElseThrow(
+          () ->
+              named.stream().allMatch(SnapshotFile::getDisk)
+                  ? explained(e)
+                  : needingFull(explained(e)));
     } finally {
       lock.unlock();
       releaseMemory.run();
@@ -178,7 +183,8 @@ public final class SnapshotPublisher {
     } catch (IOException e) {
       StatusRuntimeException error = explained(e);
       // The directory is open, so what is in the way is one of its files.
-      if (e instanceof PlacementException file && file.reason() == PlacementException.Reason.IN_THE_WAY) {
+      if (e instanceof PlacementException file
+          && file.reason() == PlacementException.Reason.IN_THE_WAY) {
         error = ErrorReason.FILE_UNREADABLE.addTo(error, Map.of("file", file.fileName()));
       }
       throw withDiffAdvice(error, input.record());
@@ -190,11 +196,19 @@ public final class SnapshotPublisher {
   private static StatusRuntimeException withDiffAdvice(
       StatusRuntimeException e, DirectoryRecord record) {
     boolean skipped = record.getSkippedDiffsCount() > 0;
-    StatusRuntimeException advised = skipped && record.hasLast()
-        ? e.getStatus().withDescription(e.getStatus().getDescription() + DIFF_ADVICE).asRuntimeException(e.getTrailers()) : e;
+    StatusRuntimeException advised =
+        skipped && record.hasLast()
+            ? e.getStatus()
+                .withDescription(e.getStatus().getDescription() + DIFF_ADVICE)
+                .asRuntimeException(e.getTrailers())
+            : e;
     ErrorReason reason = ErrorReason.of(e);
-    return skipped || !record.getDiffDoubt().isEmpty() || reason == ErrorReason.DIFF_UNUSABLE || reason == ErrorReason.SNAPSHOT_INCONSISTENT
-        ? needingFull(advised) : advised;
+    return skipped
+            || !record.getDiffDoubt().isEmpty()
+            || reason == ErrorReason.DIFF_UNUSABLE
+            || reason == ErrorReason.SNAPSHOT_INCONSISTENT
+        ? needingFull(advised)
+        : advised;
   }
 
   private static StatusRuntimeException needingFull(StatusRuntimeException e) {
@@ -202,7 +216,8 @@ public final class SnapshotPublisher {
   }
 
   private static String fileOf(IOException e) {
-    String path = e instanceof FileSystemException failure ? Strings.nullToEmpty(failure.getFile()) : "";
+    String path =
+        e instanceof FileSystemException failure ? Strings.nullToEmpty(failure.getFile()) : "";
     return path.substring(path.lastIndexOf('/') + 1);
   }
 
@@ -243,13 +258,15 @@ public final class SnapshotPublisher {
       return VmDirectory.refused("directory", refusal);
     }
     if (e instanceof NoSuchFileException missing) {
-      return ErrorReason.FILE_NOT_FOUND.error("directory: " + missing.getFile() + " does not exist", Map.of("file", fileOf(e)));
+      return ErrorReason.FILE_NOT_FOUND.error(
+          "directory: " + missing.getFile() + " does not exist", Map.of("file", fileOf(e)));
     }
     return ErrorReason.FILE_UNREADABLE.error(
         (e instanceof AccessDeniedException
                 ? "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
                 : "files: cannot copy them to the cache: ")
-            + FileText.describe(e), Map.of("file", fileOf(e)));
+            + FileText.describe(e),
+        Map.of("file", fileOf(e)));
   }
 
   private KnownSet namedParent(SaveRequest request) {

@@ -70,11 +70,12 @@ public record Snapshots(
                     ErrorReason.ASSET_NOT_FOUND.error(
                         "id: this agent has accepted no snapshot " + ApiErrors.quoted(id)));
     if (!uploads.discard(entry)) {
-      throw ErrorReason.CHANGED_MEANWHILE.addTo(ApiErrors.failedPrecondition(
-          "id: snapshot "
-              + ApiErrors.quoted(id)
-              + " is durable (already uploaded), so it cannot be discarded; delete the snapshot"
-              + " or its VM instead"));
+      throw ErrorReason.CHANGED_MEANWHILE.addTo(
+          ApiErrors.failedPrecondition(
+              "id: snapshot "
+                  + ApiErrors.quoted(id)
+                  + " is durable (already uploaded), so it cannot be discarded; delete the snapshot"
+                  + " or its VM instead"));
     }
     return DiscardSnapshotResponse.getDefaultInstance();
   }

@@ -52,7 +52,15 @@ class ExternalStateTest extends SaveFixture {
   @ValueSource(longs = {-1, Long.MAX_VALUE, 2047})
   void forgedHeaderDoesNotPreventTheSave(long offset) throws IOException {
     prepare("qemu");
-    Files.write(vm.resolve("disk"), ByteBuffer.allocate(PAGE).putInt(0x514649fb).putInt(3).putLong(offset).putInt(9).putInt(100, -1).array());
+    Files.write(
+        vm.resolve("disk"),
+        ByteBuffer.allocate(PAGE)
+            .putInt(0x514649fb)
+            .putInt(3)
+            .putLong(offset)
+            .putInt(9)
+            .putInt(100, -1)
+            .array());
     assertLeftOut("a backing file");
   }
 

@@ -25,7 +25,8 @@ class IncompleteFileTest extends SaveFixture {
   @Test
   void holesAreNeverTrustedIfTheCacheLacksTheParent() throws IOException {
     pause(0, 1, 2, 3);
-    JournalFixture.change(journal, 
+    JournalFixture.change(
+        journal,
         publish(request()),
         entry ->
             entry

@@ -118,6 +118,7 @@ class InheritedFileTest extends SaveFixture {
     KnownSet.Builder set = save.getContent().toBuilder();
     set.addMembersBuilder().setId("lost").setChecksum(checksum).setSizeBytes(PAGES * PAGE);
     set.getVariantBuilder().getFilesBuilder(0).setAssetId("lost").setChecksum(checksum);
-    JournalFixture.change(journal, save, entry -> entry.setDurable(Asset.getDefaultInstance()).setContent(set));
+    JournalFixture.change(
+        journal, save, entry -> entry.setDurable(Asset.getDefaultInstance()).setContent(set));
   }
 }

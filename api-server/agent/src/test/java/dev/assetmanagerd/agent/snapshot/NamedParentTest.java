@@ -65,7 +65,8 @@ class NamedParentTest extends SaveFixture {
   void linkToTheParentsMemoryIsOutdatedBesideANewState() throws IOException {
     String checksum = "a".repeat(64);
     // Only a file that has an asset can be inherited through a link.
-    JournalFixture.change(journal, 
+    JournalFixture.change(
+        journal,
         parent,
         entry ->
             entry

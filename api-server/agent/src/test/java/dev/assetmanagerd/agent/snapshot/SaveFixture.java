@@ -300,14 +300,17 @@ abstract class SaveFixture {
       throws IOException {
     calls++;
     try (VmFiles directory = placement.open(vm)) {
-      Publication save = pipeline.run(
-          directory,
-          records.recordAttempt(directory, vm.toString(), named, adapter),
-          new Receipt("s" + calls, "lease", now, "key" + calls, Map.of(), true));
-      assertThat(Warnings.of(save.getResponse())).noneMatch(warning -> warning.getReason().equals("OTHER"));
+      Publication save =
+          pipeline.run(
+              directory,
+              records.recordAttempt(directory, vm.toString(), named, adapter),
+              new Receipt("s" + calls, "lease", now, "key" + calls, Map.of(), true));
+      assertThat(Warnings.of(save.getResponse()))
+          .noneMatch(warning -> warning.getReason().equals("OTHER"));
       return save;
     } catch (StatusRuntimeException e) {
-      if (e.getStatus().getCode() == Status.Code.FAILED_PRECONDITION && ErrorReason.of(e) == ErrorReason.OTHER) {
+      if (e.getStatus().getCode() == Status.Code.FAILED_PRECONDITION
+          && ErrorReason.of(e) == ErrorReason.OTHER) {
         withoutReason.add(e);
       }
       throw e;

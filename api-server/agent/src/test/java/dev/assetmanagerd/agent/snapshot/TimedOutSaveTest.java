@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import io.grpc.Context;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -69,7 +69,7 @@ class TimedOutSaveTest extends SaveFixture {
   void clusterCanStillRejectTheRetry() {
     atAdmission =
         () -> {
-          throw ApiErrors.failedPrecondition("another owner");
+          throw ErrorReason.NOT_OWNER.error("another owner");
         };
     assertThatThrownBy(() -> save(paused())).hasMessageContaining("another owner");
     assertThat(copy).doesNotExist();

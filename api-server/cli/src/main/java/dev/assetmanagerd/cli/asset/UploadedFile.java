@@ -25,8 +25,7 @@ import java.util.concurrent.FutureTask;
  * @param sparse whether the digest is the sparse one, and not the SHA-256
  * @param reading runs while the command connects
  */
-public record UploadedFile(
-    Path path, FileVersion before, boolean sparse, Future<String> reading) {
+public record UploadedFile(Path path, FileVersion before, boolean sparse, Future<String> reading) {
   /**
    * @param needsChecksum whether only the SHA-256 will do
    */
@@ -69,8 +68,7 @@ public record UploadedFile(
   boolean wasWritten() {
     try {
       FileVersion now = FileVersion.of(path);
-      return Objects.equals(now.key(), before.key())
-          && !now.equals(before);
+      return Objects.equals(now.key(), before.key()) && !now.equals(before);
     } catch (IOException e) {
       return false;
     }

@@ -47,15 +47,17 @@ public final class AssetErrors {
 
   /** Returns the error for an asset whose bytes are not in storage. */
   public static RuntimeException missing(Asset asset) {
-    return ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage"));
+    return ErrorReason.ASSET_UNUSABLE.addTo(
+        ApiErrors.dataLoss("asset " + asset.getId() + ": its bytes are not in storage"));
   }
 
   /** Returns the error for an asset whose stored bytes are wrong. */
   public static RuntimeException wrong(Asset asset) {
-    return ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(
-        "asset "
-            + asset.getId()
-            + ": the bytes in storage do not have its checksum; upload it again or restore its blob"));
+    return ErrorReason.ASSET_UNUSABLE.addTo(
+        ApiErrors.dataLoss(
+            "asset "
+                + asset.getId()
+                + ": the bytes in storage do not have its checksum; upload it again or restore its blob"));
   }
 
   /** Asks the store about the asset's bytes. Throws if they are missing or have another size. */
@@ -70,14 +72,15 @@ public final class AssetErrors {
 
   static void checkSize(Asset asset, long storedBytes) {
     if (storedBytes != asset.getSizeBytes()) {
-      throw ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(
-          "asset "
-              + asset.getId()
-              + ": "
-              + storedBytes
-              + " bytes are in storage, but "
-              + asset.getSizeBytes()
-              + " were registered"));
+      throw ErrorReason.ASSET_UNUSABLE.addTo(
+          ApiErrors.dataLoss(
+              "asset "
+                  + asset.getId()
+                  + ": "
+                  + storedBytes
+                  + " bytes are in storage, but "
+                  + asset.getSizeBytes()
+                  + " were registered"));
     }
   }
 }

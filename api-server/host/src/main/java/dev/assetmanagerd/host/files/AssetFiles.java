@@ -400,7 +400,8 @@ public final class AssetFiles {
     } catch (NoSuchFileException e) {
       throw AssetErrors.missing(asset);
     } catch (WrongBytesException e) {
-      throw ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage()));
+      throw ErrorReason.ASSET_UNUSABLE.addTo(
+          ApiErrors.dataLoss("asset " + asset.getId() + ": " + e.getMessage()));
     } catch (IOException e) {
       throw AssetErrors.explained(asset, e, remote != null);
     }

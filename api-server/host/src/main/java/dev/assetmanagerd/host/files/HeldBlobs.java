@@ -30,7 +30,6 @@ public final class HeldBlobs implements AutoCloseable {
     versions.put(name, FileVersion.of(blob.path()));
   }
 
-
   /** In the order in which they were added. */
   public List<Path> paths() {
     return blobs.stream().map(LocalBlob::path).toList();

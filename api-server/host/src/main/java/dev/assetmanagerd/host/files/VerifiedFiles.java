@@ -130,7 +130,6 @@ final class VerifiedFiles {
     return false;
   }
 
-
   private boolean isRemembered(Reading reading) {
     synchronized (verified) {
       Reading last = verified.get(reading.digest());

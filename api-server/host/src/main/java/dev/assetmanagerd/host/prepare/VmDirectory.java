@@ -125,9 +125,11 @@ public final class VmDirectory {
           ErrorReason.HOST_MISCONFIGURED.error(
               PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
       case IN_THE_WAY, READ_ONLY -> ErrorReason.DIRECTORY_UNUSABLE.error(message);
-      case NOT_PAUSED -> ErrorReason.SNAPSHOT_INCONSISTENT.error(message, Map.of("file", failure.fileName()));
-case INEXACT_HOLES -> ErrorReason.DIFF_UNUSABLE.error(message, Map.of("file", failure.fileName()));
-case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
+      case NOT_PAUSED ->
+          ErrorReason.SNAPSHOT_INCONSISTENT.error(message, Map.of("file", failure.fileName()));
+      case INEXACT_HOLES ->
+          ErrorReason.DIFF_UNUSABLE.error(message, Map.of("file", failure.fileName()));
+      case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
       case NO_SPACE -> ErrorReason.HOST_FULL.error(message);
       case IO -> ApiErrors.unavailable(message);
     };

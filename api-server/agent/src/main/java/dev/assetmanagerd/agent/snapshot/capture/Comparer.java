@@ -25,7 +25,8 @@ public final class Comparer {
       throws IOException {
     Map<String, List<Data>> parentData = new HashMap<>();
     for (SaveFile file : history.possibleDiffs()) {
-      try (ParentFile old = journal.saved().asParent(history.parent(), file.name(), false).orElse(null)) {
+      try (ParentFile old =
+          journal.saved().asParent(history.parent(), file.name(), false).orElse(null)) {
         if (old != null) {
           parentData.put(file.name(), old.layers().data());
         }

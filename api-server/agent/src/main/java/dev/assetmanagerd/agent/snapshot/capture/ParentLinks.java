@@ -54,7 +54,8 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
           quoting(
                   "files: the diff %s needs the bytes of its parent %s; take a full snapshot: ",
                   diff.name(), parent.getId())
-              + e.getStatus().getDescription(), Map.of("file", diff.name()));
+              + e.getStatus().getDescription(),
+          Map.of("file", diff.name()));
     }
   }
 
@@ -96,6 +97,9 @@ record ParentLinks(SnapshotJournal journal, VmFiles directory, PendingFiles file
         }
       }
     }
-    journal.saved().checksum(set, name).ifPresent(checksum -> files.expect(name, Form.LINK, checksum));
+    journal
+        .saved()
+        .checksum(set, name)
+        .ifPresent(checksum -> files.expect(name, Form.LINK, checksum));
   }
 }

@@ -86,9 +86,9 @@ public final class DirectoryRecords {
   private long sweeps;
 
   /** The instances whose last save belongs to a VM that they do not own. */
-private volatile Set<String> released = Set.of();
+  private volatile Set<String> released = Set.of();
 
-private final AtomicInteger newUsers = new AtomicInteger();
+  private final AtomicInteger newUsers = new AtomicInteger();
 
   /**
    * The inode and time of each directory at the last sweep, by its identity. Comparing these is
@@ -453,11 +453,15 @@ private final AtomicInteger newUsers = new AtomicInteger();
   /** Notes which directories have no further use for their last save. */
   public void noteReleased(Set<String> ownerInstances) {
     // Only SaveVm records the uses of files. PublishSnapshot needs no owner.
-    released = records.values().stream()
-        .filter(record -> record.getLast().getInfo().hasVm() && record.getLast().getInfo().getNote().hasUses())
-        .map(DirectoryRecord::getInstance)
-        .filter(instance -> !ownerInstances.contains(instance))
-        .collect(Collectors.toUnmodifiableSet());
+    released =
+        records.values().stream()
+            .filter(
+                record ->
+                    record.getLast().getInfo().hasVm()
+                        && record.getLast().getInfo().getNote().hasUses())
+            .map(DirectoryRecord::getInstance)
+            .filter(instance -> !ownerInstances.contains(instance))
+            .collect(Collectors.toUnmodifiableSet());
   }
 
   /** The records of the directories from which another save is to be expected. */
@@ -488,7 +492,7 @@ private final AtomicInteger newUsers = new AtomicInteger();
   private static Object fingerprint(DirectoryRecord record) {
     try {
       return FileVersion.of(Path.of(record.getPath()));
-} catch (IOException e) {
+    } catch (IOException e) {
       return e; // equals no other fingerprint
     }
   }

@@ -27,7 +27,12 @@ import org.jspecify.annotations.Nullable;
  * @param references the other files that it needs, if it is a qcow2 image
  */
 public record FileFacts(
-    String name, Placed stamp, long sizeBytes, ImmutableSet<Trait> traits, String label, List<String> references) {
+    String name,
+    Placed stamp,
+    long sizeBytes,
+    ImmutableSet<Trait> traits,
+    String label,
+    List<String> references) {
   private static final byte[] QEMU_MAGIC = "QEVM".getBytes(UTF_8);
   private static final int HEAD_BYTES = 2048;
 
@@ -68,7 +73,8 @@ public record FileFacts(
         stampOf(file),
         file.sizeBytes(),
         Sets.immutableEnumSet(Maps.filterValues(traits, holds -> holds).keySet()),
-        ext4.map(Ext4Header::label).orElse(""), Qcow2Header.references(head));
+        ext4.map(Ext4Header::label).orElse(""),
+        Qcow2Header.references(head));
   }
 
   private static byte[] headOf(VmFile file) throws IOException {

@@ -67,7 +67,10 @@ public record Inventory(
     return directory.isLinkOrBlockDevice(name)
         ? NewDisks.mayBeDisk(name)
         : directory.namesIn(name).stream()
-            .anyMatch(inner -> NewDisks.isTpmState(inner) || (NewDisks.hasDiskEnding(inner) && NewDisks.mayBeDisk(inner)));
+            .anyMatch(
+                inner ->
+                    NewDisks.isTpmState(inner)
+                        || (NewDisks.hasDiskEnding(inner) && NewDisks.mayBeDisk(inner)));
   }
 
   Inventory withRecord(DirectoryRecord other) {

@@ -63,7 +63,8 @@ public final class KnownSets {
         .orElseThrow(
             () ->
                 ErrorReason.SAVE_DISCARDED.error(
-                    "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted", Map.of("save_id", set.getId())));
+                    "snapshot " + ApiErrors.quoted(set.getId()) + " was discarded or deleted",
+                    Map.of("save_id", set.getId())));
   }
 
   public static DirectoryRecord.Diff.Builder diff(List<Data> ranges) {

@@ -41,8 +41,10 @@ public final class NewDisks {
     if (file.sizeBytes() == 0 || file.is(Trait.QEMU_STATE)) {
       return false;
     }
-    if (isTpmState(file.name())) { return true; }
-if (role == FileRole.BOOT) {
+    if (isTpmState(file.name())) {
+      return true;
+    }
+    if (role == FileRole.BOOT) {
       return file.is(Trait.DISK_IMAGE) || mayBeDisk(file.name());
     }
     boolean wholeSectors = file.sizeBytes() >= MIN_BYTES && file.sizeBytes() % SECTOR_BYTES == 0;

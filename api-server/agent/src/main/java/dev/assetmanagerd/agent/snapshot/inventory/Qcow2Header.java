@@ -6,7 +6,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds the other files that a qcow2 image needs. A guest can forge these names, so they are never opened. */
+/**
+ * Finds the other files that a qcow2 image needs. A guest can forge these names, so they are never
+ * opened.
+ */
 final class Qcow2Header {
   private static final int MAGIC = 0x514649fb;
   private static final int DATA_FILE_EXTENSION = 0x44415441;

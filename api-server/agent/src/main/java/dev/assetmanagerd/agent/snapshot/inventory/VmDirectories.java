@@ -1,7 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.inventory;
 
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
-import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.rejected;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -155,16 +154,19 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
             .filter(found -> found.getLast().getInfo().getVm().getName().equals(vm))
             .orElseThrow(
                 () ->
-                    ErrorReason.DIRECTORY_IN_USE.error(quoting(
-                        "target_path: the directory %s contains the file %s of another"
-                            + " VM; use a new directory",
-                        path, occupants.get(0))));
+                    ErrorReason.DIRECTORY_IN_USE.error(
+                        quoting(
+                            "target_path: the directory %s contains the file %s of another"
+                                + " VM; use a new directory",
+                            path, occupants.get(0))));
     Inventory inventory = Inventory.read(directory, record, List.of());
     List<String> unsaved = inventory.unsaved();
     if (!unsaved.isEmpty()) {
-      throw ErrorReason.DIRECTORY_IN_USE.error(quoting(
-          "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
-          path, unsaved.get(0)), Map.of("vm", vm));
+      throw ErrorReason.DIRECTORY_IN_USE.error(
+          quoting(
+              "target_path: %s has changes to %s that are not saved. Use a new directory, or keep them with \"vm create NAME --directory\"",
+              path, unsaved.get(0)),
+          Map.of("vm", vm));
     }
     return directory.names().stream()
         .filter(

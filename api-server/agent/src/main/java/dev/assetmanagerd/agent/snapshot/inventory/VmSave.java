@@ -204,7 +204,7 @@ public final class VmSave {
         });
     Set<String> leftOut = inventory.possibleDisks();
     leftOut.addAll(backingFiles(roles));
-leftOut.removeAll(roles.keySet());
+    leftOut.removeAll(roles.keySet());
     call.getOmitList().forEach(leftOut::remove);
     call.getFilesList().forEach(file -> leftOut.remove(file.getSource()));
     return uses.addAllVolumes(Iterables.limit(leftOut, Manifests.MAX_FILES)).build();
@@ -215,7 +215,10 @@ leftOut.removeAll(roles.keySet());
     Map<String, String> sources = new HashMap<>();
     call.getFilesList().forEach(file -> sources.put(file.getName(), SaveRequest.sourceOf(file)));
     return Sets.union(roles.keySet(), record.getPlacedMap().keySet()).stream()
-        .filter(name -> !roles.getOrDefault(name, FileRole.DISK).isOfMonitor() && !call.getOmitList().contains(name))
+        .filter(
+            name ->
+                !roles.getOrDefault(name, FileRole.DISK).isOfMonitor()
+                    && !call.getOmitList().contains(name))
         .flatMap(name -> inventory.find(sources.getOrDefault(name, name)).stream())
         .flatMap(disk -> disk.references().stream())
         .filter(name -> !record.containsPlaced(name))

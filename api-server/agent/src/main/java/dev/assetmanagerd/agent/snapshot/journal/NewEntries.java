@@ -37,12 +37,8 @@ public final class NewEntries {
             .setSet(set)
             .setParent(plan.parent())
             .setContent(content(set, plan));
-    entry
-        .getResponseBuilder()
-        .setId(set.getId())
-        .setLeaseId(set.getLease().getLeaseId())
-        ;
-Warnings.add(entry.getResponseBuilder(), plan.warnings());
+    entry.getResponseBuilder().setId(set.getId()).setLeaseId(set.getLease().getLeaseId());
+    Warnings.add(entry.getResponseBuilder(), plan.warnings());
     if (request.call() instanceof SaveVmRequest save) {
       // The stored format describes both kinds of call in this field.
       entry
@@ -110,10 +106,17 @@ Warnings.add(entry.getResponseBuilder(), plan.warnings());
     }
     entry.getContentBuilder().setInfo(details(entry.getSet(), planned.getParent()));
     if (!save.plan().request().packed()) {
-      Packs.warningOfZeros(holeBytes(save)).ifPresent(text -> Warnings.add(entry.getResponseBuilder(), WarningReason.SAVE_INEFFICIENT.of(text)));
+      Packs.warningOfZeros(holeBytes(save))
+          .ifPresent(
+              text ->
+                  Warnings.add(
+                      entry.getResponseBuilder(), WarningReason.SAVE_INEFFICIENT.of(text)));
     }
     conflict.ifPresent(
-        why -> Warnings.add(entry.getResponseBuilder(), WarningReason.SAVE_BLOCKED.of(why + ", so it stays pending")));
+        why ->
+            Warnings.add(
+                entry.getResponseBuilder(),
+                WarningReason.SAVE_BLOCKED.of(why + ", so it stays pending")));
     return entry
         .setDirectory(save.plan().nextRecord().toBuilder().setLast(entry.getContent()))
         .build();

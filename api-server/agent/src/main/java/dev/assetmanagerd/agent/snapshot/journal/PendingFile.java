@@ -406,6 +406,7 @@ public record PendingFile(
                 ApiErrors.quoted(name),
                 ApiErrors.quoted(entry.getSet().getId()),
                 files.directory(),
-                why), Map.of("save_id", entry.getSet().getId()));
+                why),
+        Map.of("save_id", entry.getSet().getId()));
   }
 }

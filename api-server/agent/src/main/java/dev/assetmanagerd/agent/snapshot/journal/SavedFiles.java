@@ -8,9 +8,11 @@ import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Finds a set's file, in a pending save or else in the cache or the cluster. Thread-safe; blocks. */
+/**
+ * Finds a set's file, in a pending save or else in the cache or the cluster. Thread-safe; blocks.
+ */
 public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
-/** What the plain bytes of a set's file must match, if that is known. */
+  /** What the plain bytes of a set's file must match, if that is known. */
   public Optional<Checksum> checksum(KnownSet set, String name) {
     return pendingFile(set, name)
         .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
@@ -22,9 +24,11 @@ public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
 
   /** Empty unless the set is a pending save. */
   public Optional<PendingFile> pendingFile(KnownSet set, String name) {
-    return journal.find(set.getPublication())
+    return journal
+        .find(set.getPublication())
         .filter(SnapshotJournal::isPending)
-        .flatMap(entry -> journal.files(entry).map(own -> new PendingFile(journal, entry, own, name)));
+        .flatMap(
+            entry -> journal.files(entry).map(own -> new PendingFile(journal, entry, own, name)));
   }
 
   /**
@@ -38,7 +42,8 @@ public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
       throws IOException {
     PendingFile file = pendingFile(set, name).orElse(null);
     if (file == null || !file.files().retain()) {
-      return durableSets.asParent(journal.current(set), KnownSets.file(journal.current(set), name).orElseThrow());
+      return durableSets.asParent(
+          journal.current(set), KnownSets.file(journal.current(set), name).orElseThrow());
     }
     try {
       return file.asParent(checked);
@@ -56,7 +61,9 @@ public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
   /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
   LocalBlob holdVerified(KnownSet set, String name) throws IOException {
     Optional<LocalBlob> pending = holdPending(set, name);
-    return pending.isPresent() ? pending.get() : durableSets.holdVerified(journal.current(set), name);
+    return pending.isPresent()
+        ? pending.get()
+        : durableSets.holdVerified(journal.current(set), name);
   }
 
   private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
@@ -70,5 +77,4 @@ public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
       file.files().release();
     }
   }
-
-  }
+}

@@ -319,12 +319,17 @@ public final class SnapshotJournal {
     return update(entry, next -> next.setLeaseReleased(true));
   }
 
-  /** @param beforeWrite sees the final entry, while nobody else can change it */
-  public void markDurable(Publication entry, Asset set, KnownSet stored, Consumer<PublicationOrBuilder> beforeWrite) throws IOException {
+  /**
+   * @param beforeWrite sees the final entry, while nobody else can change it
+   */
+  public void markDurable(
+      Publication entry, Asset set, KnownSet stored, Consumer<PublicationOrBuilder> beforeWrite)
+      throws IOException {
     end(entry, ended -> beforeWrite.accept(ended.setDurable(set).setContent(stored)));
   }
 
-  public void discard(Publication entry, Consumer<PublicationOrBuilder> beforeWrite) throws IOException {
+  public void discard(Publication entry, Consumer<PublicationOrBuilder> beforeWrite)
+      throws IOException {
     end(entry, ended -> beforeWrite.accept(ended.setDiscarded(true)));
   }
 

@@ -24,7 +24,6 @@ public final class TrustedFiles {
     return version != null && PendingFiles.holds(() -> version.equals(FileVersion.of(file)));
   }
 
-
   /** Checks a file while a VM waits. A large one is read only if it is not trusted. */
   boolean check(Path file, PendingFiles.Check byReading) throws IOException {
     if (contains(file) && PackSizes.isLarge(SparseFiles.dataBytes(file))) {

@@ -54,7 +54,8 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
       throw ErrorReason.SAVE_DAMAGED.error(
           "id: the store has lost a file of snapshot "
               + ApiErrors.quoted(set.getId())
-              + "; the snapshot is durable again once a host that still has the file uploads it", Map.of("save_id", set.getId()));
+              + "; the snapshot is durable again once a host that still has the file uploads it",
+          Map.of("save_id", set.getId()));
     }
     return set;
   }
@@ -100,7 +101,8 @@ public record SnapshotWaits(Cluster cluster, SnapshotJournal journal, UploadQueu
                     "id: snapshot "
                         + ApiErrors.quoted(set.getId())
                         + " was durable (fully uploaded), but has since been deleted, or lost"
-                        + " when the cluster was restored from a backup", Map.of("save_id", set.getId()));
+                        + " when the cluster was restored from a backup",
+                    Map.of("save_id", set.getId()));
               }
               if (same.isEmpty()) {
                 found.stream()

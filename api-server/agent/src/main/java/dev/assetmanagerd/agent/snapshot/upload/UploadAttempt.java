@@ -248,7 +248,9 @@ public final class UploadAttempt implements SavePacker.Target {
       }
       if (ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE) {
         Optional<String> lost = ErrorReason.subjectOf(e).filter(existing::containsKey);
-        if (lost.isPresent()) { journal.markMemberLost(entry, lost.get()); }
+        if (lost.isPresent()) {
+          journal.markMemberLost(entry, lost.get());
+        }
         throw ApiErrors.unavailable(String.valueOf(e.getStatus().getDescription()));
       }
       if (e.getStatus().getCode() == Status.Code.ABORTED) {

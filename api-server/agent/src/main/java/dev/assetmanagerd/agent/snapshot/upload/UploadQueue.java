@@ -199,7 +199,7 @@ public final class UploadQueue implements AutoCloseable {
 
   private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
     journal.clearPlan(entry);
-Variant plan = upload.newPlan();
+    Variant plan = upload.newPlan();
     journal.setPlan(entry, plan);
     return plan;
   }
@@ -254,7 +254,7 @@ Variant plan = upload.newPlan();
     for (UploadJob waiting : jobs.values()) {
       if (refused && (waiting == job || waiting.waitsFor(job))) {
         waiting.outcome.completeExceptionally(staysPending(id, ApiErrors.of(failure)));
-waiting.outcome = new CompletableFuture<>();
+        waiting.outcome = new CompletableFuture<>();
       }
     }
     notifyAll();
@@ -263,14 +263,29 @@ waiting.outcome = new CompletableFuture<>();
   private static StatusRuntimeException staysPending(String id, StatusRuntimeException refusal) {
     Status status = refusal.getStatus();
     ErrorReason given = ErrorReason.of(refusal);
-    ErrorReason reason = switch (status.getCode()) {
+    ErrorReason reason =
+        switch (status.getCode()) {
           case ABORTED -> ErrorReason.SAVE_LOST;
           case DATA_LOSS -> ErrorReason.SAVE_DAMAGED;
           // Here CLAIM_REJECTED may only mean that the cluster is outdated, so the guest may go on.
-          default -> given == ErrorReason.OTHER || given == ErrorReason.CLAIM_REJECTED ? ErrorReason.SAVE_BLOCKED : given;
+          default ->
+              given == ErrorReason.OTHER || given == ErrorReason.CLAIM_REJECTED
+                  ? ErrorReason.SAVE_BLOCKED
+                  : given;
         };
-    return reason.addTo(status.withDescription("snapshot " + ApiErrors.quoted(id) + " stays pending on this host: " + status.getDescription()).asRuntimeException(),
-        Map.of("save_id", id, ErrorReason.FULL_SNAPSHOT_REQUIRED, reason == ErrorReason.SAVE_DAMAGED ? "true" : ""));
+    return reason.addTo(
+        status
+            .withDescription(
+                "snapshot "
+                    + ApiErrors.quoted(id)
+                    + " stays pending on this host: "
+                    + status.getDescription())
+            .asRuntimeException(),
+        Map.of(
+            "save_id",
+            id,
+            ErrorReason.FULL_SNAPSHOT_REQUIRED,
+            reason == ErrorReason.SAVE_DAMAGED ? "true" : ""));
   }
 
   /** Whether somebody has to act. A busy node or a full store may recover by itself. */
@@ -307,7 +322,8 @@ waiting.outcome = new CompletableFuture<>();
 
   public static StatusRuntimeException discarded(Publication entry) {
     return ErrorReason.SAVE_DISCARDED.error(
-        "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded", Map.of("save_id", entry.getSet().getId()));
+        "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded",
+        Map.of("save_id", entry.getSet().getId()));
   }
 
   /** Why a snapshot is not durable yet; empty if nothing has failed. */

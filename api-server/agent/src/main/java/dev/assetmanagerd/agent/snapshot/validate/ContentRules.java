@@ -25,11 +25,13 @@ record ContentRules(VmHistory history, Findings findings) {
   private void checkSize(SaveFile file) {
     long size = file.sizeBytes();
     if (size == 0 && (file.role() == FileRole.STATE || history.isCertainlyMemory(file))) {
-      throw rejected(ErrorReason.FILE_INCOMPLETE, "files: %s has 0 bytes; take a full snapshot", file.name());
+      throw rejected(
+          ErrorReason.FILE_INCOMPLETE, "files: %s has 0 bytes; take a full snapshot", file.name());
     }
     long before = inParent(file).filter(SetFile::getSecret).map(SetFile::getSizeBytes).orElse(0L);
     if (size < before && !file.isDiffOrFull() && (size == 0 || isMemory(file))) {
-      findings.rejectOrDoubt(ErrorReason.FILE_INCOMPLETE, 
+      findings.rejectOrDoubt(
+          ErrorReason.FILE_INCOMPLETE,
           history.isFirecracker() && history.isCertainlyMemory(file),
           file.name(),
           "%s has shrunk from "
@@ -53,7 +55,8 @@ record ContentRules(VmHistory history, Findings findings) {
             : parentBytes - Diffs.bytes(file.data());
     boolean most = lostBytes > parentBytes / 2;
     if (most || (isMemory(file) && (lostBytes > 0 || parentData.isEmpty()))) {
-      findings.rejectOrDoubt(ErrorReason.FILE_INCOMPLETE, 
+      findings.rejectOrDoubt(
+          ErrorReason.FILE_INCOMPLETE,
           most && history.isCertainlyMemory(file) && !history.isQemu(),
           file.name(),
           "%s has holes where its parent has data, as a diff has; set diff, or full if the holes are zeros");
@@ -71,7 +74,10 @@ record ContentRules(VmHistory history, Findings findings) {
               .anyMatch(this::isIndependentOfParent);
       if (!replaced && !history.request().omit().contains(name)) {
         boolean included = history.request().mentions(name);
-findings.doubt(included ? ErrorReason.SNAPSHOT_INCONSISTENT : ErrorReason.FILE_NOT_LISTED, name, doubt.getReason());
+        findings.doubt(
+            included ? ErrorReason.SNAPSHOT_INCONSISTENT : ErrorReason.FILE_NOT_LISTED,
+            name,
+            doubt.getReason());
       }
     }
   }

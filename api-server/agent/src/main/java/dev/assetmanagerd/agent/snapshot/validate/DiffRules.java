@@ -42,22 +42,26 @@ record DiffRules(VmHistory history, Findings findings) {
     if (KnownSets.file(history.parent(), name)
         .filter(old -> old.getSizeBytes() == file.sizeBytes())
         .isEmpty()) {
-      throw ErrorReason.DIFF_UNUSABLE.addTo(ApiErrors.invalid(
-          "files",
-          name,
-          "is a diff, so it needs a parent with a file of this name and of "
-              + file.sizeBytes()
-              + " bytes"), Map.of("file", name));
+      throw ErrorReason.DIFF_UNUSABLE.addTo(
+          ApiErrors.invalid(
+              "files",
+              name,
+              "is a diff, so it needs a parent with a file of this name and of "
+                  + file.sizeBytes()
+                  + " bytes"),
+          Map.of("file", name));
     }
     if (hasStalePages(file)) {
       throw rejected(ErrorReason.DIFF_UNUSABLE, "files: " + STALE, file.source().name());
     }
     List<String> bases = bases(file);
     if (!named.isEmpty() && !bases.contains(named)) {
-      throw ErrorReason.DIFF_UNUSABLE.error(quoting(
-          "parent: the diff %s lacks the changes between the given parent %s and the VM's"
-              + " last snapshot %s; leave the parent out",
-          name, named, parent), Map.of("file", name));
+      throw ErrorReason.DIFF_UNUSABLE.error(
+          quoting(
+              "parent: the diff %s lacks the changes between the given parent %s and the VM's"
+                  + " last snapshot %s; leave the parent out",
+              name, named, parent),
+          Map.of("file", name));
     }
     if (lacksSkippedPages(file)) {
       throw rejected(ErrorReason.DIFF_UNUSABLE, "files: the diff " + LACKS_PAGES, name);
@@ -68,7 +72,8 @@ record DiffRules(VmHistory history, Findings findings) {
             ? history.request().assumesConsistency()
             : record.hasPrepared() && named.equals(parent);
     if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
-      findings.doubt(ErrorReason.DIFF_UNUSABLE, 
+      findings.doubt(
+          ErrorReason.DIFF_UNUSABLE,
           name,
           quoting("the diff %s may not be based on %s, because ", name, parent)
               + record.getDiffDoubt()
@@ -110,7 +115,8 @@ record DiffRules(VmHistory history, Findings findings) {
       String name = file.name();
       boolean certain = history.isFirecracker();
       if (KnownSets.file(history.parent(), name).isEmpty() && hadMemory(name)) {
-        findings.rejectOrDoubt(ErrorReason.DIFF_UNUSABLE, 
+        findings.rejectOrDoubt(
+            ErrorReason.DIFF_UNUSABLE,
             certain,
             name,
             "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot"
@@ -118,10 +124,12 @@ record DiffRules(VmHistory history, Findings findings) {
       } else if (lacksSkippedPages(file)) {
         findings.rejectOrDoubt(ErrorReason.DIFF_UNUSABLE, certain, name, LACKS_PAGES + IF_COMPLETE);
       } else if (certain && hasStalePages(file)) {
-        throw rejected(ErrorReason.DIFF_UNUSABLE, "files: " + STALE + IF_COMPLETE, file.source().name());
+        throw rejected(
+            ErrorReason.DIFF_UNUSABLE, "files: " + STALE + IF_COMPLETE, file.source().name());
       } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD)
           && !history.request().assumesConsistency()) {
-        findings.doubt(ErrorReason.DIFF_UNUSABLE, 
+        findings.doubt(
+            ErrorReason.DIFF_UNUSABLE,
             name,
             quoting("%s has holes, and may lack pages, because ", name)
                 + DirectoryRecords.UNREAD

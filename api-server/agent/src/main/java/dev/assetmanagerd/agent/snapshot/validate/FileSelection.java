@@ -102,7 +102,8 @@ final class FileSelection {
 
   private static void requireNoOtherLinks(FileFacts file) {
     if (file.is(Trait.HARD_LINKED)) {
-      throw rejected(ErrorReason.FILE_UNREADABLE, 
+      throw rejected(
+          ErrorReason.FILE_UNREADABLE,
           "files: %s has other hard links, so it may belong to somebody else; replace it with a copy. If it is a shared file of a set, name that set as the parent",
           file.name());
     }

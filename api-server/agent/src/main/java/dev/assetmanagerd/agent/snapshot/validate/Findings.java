@@ -21,7 +21,9 @@ final class Findings {
   private final Map<String, Suspicion> doubts = new LinkedHashMap<>();
   private final List<Warning> warnings = new ArrayList<>();
 
-  /** Adds a reason why the save may not resume. It is stored with the save; a file keeps its first. */
+  /**
+   * Adds a reason why the save may not resume. It is stored with the save; a file keeps its first.
+   */
   void doubt(ErrorReason reason, String file, String text) {
     doubts.putIfAbsent(file, new Suspicion(reason, file, text));
   }
@@ -47,11 +49,19 @@ final class Findings {
   }
 
   List<Doubt> doubts() {
-    return doubts.values().stream().limit(Manifests.MAX_FILES)
-        .map(doubt -> Doubt.newBuilder().setFile(doubt.file()).setReason(doubt.text()).build()).toList();
+    return doubts.values().stream()
+        .limit(Manifests.MAX_FILES)
+        .map(doubt -> Doubt.newBuilder().setFile(doubt.file()).setReason(doubt.text()).build())
+        .toList();
   }
 
   List<Warning> warnings() {
-    return Stream.concat(doubts.values().stream().map(doubt -> WarningReason.SAVE_DOUBTFUL.of(doubt.text(), Map.of("file", doubt.file()))), warnings.stream()).toList();
+    return Stream.concat(
+            doubts.values().stream()
+                .map(
+                    doubt ->
+                        WarningReason.SAVE_DOUBTFUL.of(doubt.text(), Map.of("file", doubt.file()))),
+            warnings.stream())
+        .toList();
   }
 }

@@ -23,7 +23,8 @@ record MissingFileRules(VmHistory history, Findings findings) {
     if (!input.record().hasLast()
         && input.inventory().find(Manifests.FILE_NAME).isPresent()
         && !input.request().mentions(Manifests.FILE_NAME)) {
-      findings.doubt(ErrorReason.FILE_NOT_LISTED, 
+      findings.doubt(
+          ErrorReason.FILE_NOT_LISTED,
           Manifests.FILE_NAME,
           "the agent had no record of the set in the directory, so no file is inherited; name the parent, or set.json in omit");
     }
@@ -43,7 +44,8 @@ record MissingFileRules(VmHistory history, Findings findings) {
               .find(name)
               .filter(file -> !history.isAsPrepared(name, file))
               .isPresent()) {
-        throw rejected(ErrorReason.FILE_NOT_LISTED, 
+        throw rejected(
+            ErrorReason.FILE_NOT_LISTED,
             "files: the VM has written to %s, and cannot resume without it; add it to the files, or name it in omit",
             name);
       }
@@ -53,7 +55,8 @@ record MissingFileRules(VmHistory history, Findings findings) {
           name.equals("memory") || FileRole.of(name, false) != FileRole.MEMORY
               ? ""
               : " as the source of the memory";
-      findings.doubt(ErrorReason.FILE_NOT_LISTED, 
+      findings.doubt(
+          ErrorReason.FILE_NOT_LISTED,
           name,
           quoting(
               "the snapshot lacks the VM's file %s; add it to the files"

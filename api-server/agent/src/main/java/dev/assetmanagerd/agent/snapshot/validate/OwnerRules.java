@@ -41,7 +41,8 @@ final class OwnerRules {
       for (String name : input.inventory().unsavedStates()) {
         if (!input.isSource(name)
             && !((SaveVmRequest) input.request().call()).getOmitList().contains(name)) {
-          throw rejected(ErrorReason.FILE_NOT_LISTED, 
+          throw rejected(
+              ErrorReason.FILE_NOT_LISTED,
               "files: the VMM has written %s; list the memory and state files to save"
                   + " them, or name this file in omit (--omit) to save only the disks",
               name);
@@ -57,7 +58,8 @@ final class OwnerRules {
     if (file.role() == FileRole.DISK
         && file.sizeBytes() == 0
         && !file.isUnchangedSince(record.getPlacedMap())) {
-      throw rejected(ErrorReason.FILE_INCOMPLETE, 
+      throw rejected(
+          ErrorReason.FILE_INCOMPLETE,
           "files: the disk %s has 0 bytes; name it in omit (--omit) to save the VM"
               + " without this disk",
           file.name());
@@ -69,7 +71,8 @@ final class OwnerRules {
     if (file.role().isOfMonitor()
         && file.isNewTo(record)
         && file.source().modifiedNanos() < preparedNanos) {
-      throw rejected(ErrorReason.SNAPSHOT_INCONSISTENT, 
+      throw rejected(
+          ErrorReason.SNAPSHOT_INCONSISTENT,
           "files: %s was written before the VM was prepared here; take a new snapshot",
           file.source().name());
     }
@@ -97,10 +100,12 @@ final class OwnerRules {
       if (history.isFirecracker() && NewDisks.hasDiskEnding(name)) {
         throw unknownRole(name);
       }
-      findings.warn(WarningReason.FILE_ROLE_GUESSED.of(
-          quoting(
-              "%s counts as memory or state because of its name, so a save of only the disks drops it. If it is a disk, rename it and declare it (--disk)",
-              name), Map.of("file", name)));
+      findings.warn(
+          WarningReason.FILE_ROLE_GUESSED.of(
+              quoting(
+                  "%s counts as memory or state because of its name, so a save of only the disks drops it. If it is a disk, rename it and declare it (--disk)",
+                  name),
+              Map.of("file", name)));
     }
   }
 
@@ -116,10 +121,11 @@ final class OwnerRules {
     KnownSet last = input.record().getLast();
     if (!FileRole.monitorFiles(last.getVariant(), last.getInfo().getNote()).isEmpty()
         && input.files().stream().noneMatch(disk -> disk.isNewTo(input.record()))) {
-      findings.warn(WarningReason.MEMORY_DROPPED.of(
-          quoting(
-              "no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"",
-              last.getId())));
+      findings.warn(
+          WarningReason.MEMORY_DROPPED.of(
+              quoting(
+                  "no disk has changed since %s, but this save drops its memory, so the VM boots next. To free a VM that is saved already, use \"vm release\"",
+                  last.getId())));
     }
   }
 
@@ -135,17 +141,17 @@ final class OwnerRules {
   private static void warnOfLeftOutDisks(SaveInput input, Findings findings) {
     for (String name : input.request().set().getNote().getUses().getVolumesList()) {
       if (!input.request().mentions(name)) {
-        findings.warn(WarningReason.FILE_NOT_SAVED.of(
-            quoting(
-                whyLeftOut(name, input.inventory()),
-                name), Map.of("file", name)));
+        findings.warn(
+            WarningReason.FILE_NOT_SAVED.of(
+                quoting(whyLeftOut(name, input.inventory()), name), Map.of("file", name)));
       }
     }
     if (!input.inventory().complete()) {
-      findings.warn(WarningReason.FILE_NOT_SAVED.of(
-          "the directory has "
-              + VmFiles.MAX_LISTED
-              + " entries or more, so a new disk is saved only if you declare it (--disk)"));
+      findings.warn(
+          WarningReason.FILE_NOT_SAVED.of(
+              "the directory has "
+                  + VmFiles.MAX_LISTED
+                  + " entries or more, so a new disk is saved only if you declare it (--disk)"));
     }
   }
 
@@ -153,7 +159,8 @@ final class OwnerRules {
     if (inventory.indirectDisks().contains(name)) {
       return "%s is not saved, because it is a symbolic link, a device or a subdirectory. If it leads to a disk or the TPM state of the VM, put that file directly into the VM's directory; otherwise name it in omit (--omit)";
     }
-    return inventory.find(name).isPresent() ? "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)"
+    return inventory.find(name).isPresent()
+        ? "%s may be a disk, but is not saved. Declare it as a disk (--disk) to save it, or name it in omit (--omit)"
         : "%s is not saved, but a qcow2 disk of the VM needs it. Put it into the VM's directory and refer to it by its name alone; if every host has it, name it in omit (--omit)";
   }
 
@@ -167,7 +174,8 @@ final class OwnerRules {
     if (file.is(Trait.BLANK)
         && (unusedNewDisk || file.name().equals(SettingsFile.NAME))
         && !input.request().omit().contains(file.name())) {
-      throw rejected(ErrorReason.FILE_INCOMPLETE, 
+      throw rejected(
+          ErrorReason.FILE_INCOMPLETE,
           "files: %s has lost its content, possibly in a power failure. Repeat the"
               + " prepare to write it again, or name it in omit (--omit) to save the VM without"
               + " it",

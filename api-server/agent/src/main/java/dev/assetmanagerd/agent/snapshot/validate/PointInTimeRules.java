@@ -62,7 +62,8 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     for (SaveFile file : old) {
       // QEMU may have resumed from the prepared memory again, and have written a new state.
       if (old.size() == files.size() || !history.isAsPrepared(file.name(), file.source())) {
-        findings.doubt(ErrorReason.SNAPSHOT_INCONSISTENT, 
+        findings.doubt(
+            ErrorReason.SNAPSHOT_INCONSISTENT,
             file.name(),
             quoting(
                     "%s was written before the host rebooted, so it may not match the disks. Save only the disks, with the state file in omit (--omit)",
@@ -114,15 +115,18 @@ record PointInTimeRules(VmHistory history, Findings findings) {
       boolean muchLater = laterNanos > FLUSH_TIME.toNanos();
       if (history.request().isByOwner()
           && (history.isFirecracker() || superseded || (savedBefore && muchLater))) {
-        throw rejected(ErrorReason.SNAPSHOT_INCONSISTENT, 
+        throw rejected(
+            ErrorReason.SNAPSHOT_INCONSISTENT,
             "files: the disk %s was modified after memory and state, so the guest has run since its snapshot. Take a full snapshot, and keep the VM paused until the save returns. If the guest has not run, set assume_consistent (--assume-consistent)",
             disk.name());
       }
       if (muchLater) {
-        findings.warn(WarningReason.SAVE_DOUBTFUL.of(
-            quoting(
-                "the disk %s was modified after memory and state; if the guest has run since its snapshot, resuming this save can corrupt that disk",
-                disk.name()), Map.of("file", disk.name())));
+        findings.warn(
+            WarningReason.SAVE_DOUBTFUL.of(
+                quoting(
+                    "the disk %s was modified after memory and state; if the guest has run since its snapshot, resuming this save can corrupt that disk",
+                    disk.name()),
+                Map.of("file", disk.name())));
       }
     }
   }
@@ -170,14 +174,19 @@ record PointInTimeRules(VmHistory history, Findings findings) {
     boolean onlyDisks = areDisks(changed);
     // A resumed QEMU leaves its memory file alone, and writes the memory into the state.
     if (oldMemory && (!history.isQemu() || onlyDisks || oldState)) {
-      findings.rejectOrDoubt(ErrorReason.SNAPSHOT_INCONSISTENT, 
+      findings.rejectOrDoubt(
+          ErrorReason.SNAPSHOT_INCONSISTENT,
           oldState
               || history.isFirecracker()
               || (onlyDisks && history.isCertainlyMemory(memory.get(0))),
           memory.get(0).name(),
           problem);
     } else if (oldState) {
-      findings.rejectOrDoubt(ErrorReason.SNAPSHOT_INCONSISTENT, history.input().isSavedByQemu(), state.get(0).name(), problem);
+      findings.rejectOrDoubt(
+          ErrorReason.SNAPSHOT_INCONSISTENT,
+          history.input().isSavedByQemu(),
+          state.get(0).name(),
+          problem);
     }
   }
 

@@ -23,20 +23,25 @@ final class PublishWarnings {
     if (set.hasVm()) {
       List<String> dropped = dropped(history.request(), history.parent());
       if (!dropped.isEmpty() && vm.equals(set.getVm().getName())) {
-        findings.warn(WarningReason.OPTIONS_NOT_KEPT.of(
-            "the VM loses "
-                + String.join(", ", dropped)
-                + ", because this publish does not repeat that; \"vm save\" needs no repetition"));
+        findings.warn(
+            WarningReason.OPTIONS_NOT_KEPT.of(
+                "the VM loses "
+                    + String.join(", ", dropped)
+                    + ", because this publish does not repeat that; \"vm save\" needs no repetition"));
       }
       return;
     }
     String holder = history.record().getHolder();
     if (set.hasLease() && set.getLease().getAcquiredBy().equals(holder)) {
-      findings.warn(WarningReason.OPTIONS_NOT_KEPT.of(
-          quoting("the lease has the VM's own holder %s, so ReleaseHolder ends it too", holder)));
+      findings.warn(
+          WarningReason.OPTIONS_NOT_KEPT.of(
+              quoting(
+                  "the lease has the VM's own holder %s, so ReleaseHolder ends it too", holder)));
     }
     if (!vm.isEmpty()) {
-      findings.warn(WarningReason.SAVE_NOT_LATEST.of(quoting("this snapshot names no VM, so the VM %s stays at an older one", vm)));
+      findings.warn(
+          WarningReason.SAVE_NOT_LATEST.of(
+              quoting("this snapshot names no VM, so the VM %s stays at an older one", vm)));
     }
   }
 

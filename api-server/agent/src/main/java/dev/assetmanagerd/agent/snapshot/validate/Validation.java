@@ -67,8 +67,10 @@ public final class Validation {
     new PointInTimeRules(history, findings).check();
     content.inheritDoubts();
     new MissingFileRules(history, findings).check(files);
-    if (request.isByOwner()) { findings.requireNoDoubt(); }
-return new SavePlan(
+    if (request.isByOwner()) {
+      findings.requireNoDoubt();
+    }
+    return new SavePlan(
         request,
         history.parent(),
         history.origin(),

@@ -52,10 +52,11 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
     if (hasRecordedFile
         && !fits
         && (record.hasPrepared() || input.files().stream().anyMatch(SaveFile::isDiff))) {
-      throw ErrorReason.DIRECTORY_IN_USE.error(quoting(
-          "parent: the VM in this directory does not come from the given parent %s, but"
-              + " from %s; leave the parent out, or use a new directory for another VM",
-          named, record.getLast().getId()));
+      throw ErrorReason.DIRECTORY_IN_USE.error(
+          quoting(
+              "parent: the VM in this directory does not come from the given parent %s, but"
+                  + " from %s; leave the parent out, or use a new directory for another VM",
+              named, record.getLast().getId()));
     }
     return hasRecordedFile && fits;
   }

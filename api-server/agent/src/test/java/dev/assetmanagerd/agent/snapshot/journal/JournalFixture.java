@@ -223,8 +223,10 @@ public abstract class JournalFixture {
     restart();
   }
 
-/** Puts an entry into any state, such as one that only a cluster could bring about. */
-  public static void change(SnapshotJournal journal, Publication entry, Consumer<Publication.Builder> change) throws IOException {
+  /** Puts an entry into any state, such as one that only a cluster could bring about. */
+  public static void change(
+      SnapshotJournal journal, Publication entry, Consumer<Publication.Builder> change)
+      throws IOException {
     Publication.Builder changed = entry.toBuilder();
     change.accept(changed);
     if (SnapshotJournal.isPending(changed.build())) {
