@@ -320,6 +320,8 @@ public final class SnapshotJournal {
   }
 
   /**
+   * Ends an uploaded save, and deletes its files.
+   *
    * @param beforeWrite sees the final entry, while nobody else can change it
    */
   public void markDurable(
