@@ -70,7 +70,7 @@ stage_lint() {
 stage_slow() {
   use_s3 minio
   use_guests
-  use_last_release
+  use_packaged_release $last_release
   use_newer_jdk
   mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups='failures | operations | clients | faults'
   touch "$work/built"
@@ -169,7 +169,7 @@ containers() {
 
 playbooks() {
   build
-  use_last_release
+  use_packaged_release $last_release
   deploy/ansible/tests/run {"$ASSETMANAGERD_TEST_OLD_TREE",.}/deploy/package/target/assetmanagerd_*_all.deb
 }
 
@@ -177,6 +177,8 @@ playbooks() {
 stage_rollout() { QUICK=1 playbooks; }
 
 stage_ansible() {
-  once ansible-core micromamba create -q -y -p "$tools/ansible-core/conda" -c conda-forge ansible-core
+  once ansible-core micromamba create -q -y -p "$tools/ansible-core/conda" -c conda-forge python=3.13 pip
+  "$tools/ansible-core/conda/bin/python" -m pip install -q --upgrade ansible-core
+  use_s3 minio
   PATH=$tools/ansible-core/conda/bin:$PATH playbooks
 }

@@ -75,10 +75,9 @@ build_packaged_release() { # COMMIT DIRECTORY
 }
 
 # One build serves the upgrade tests of the program and of its Debian package.
-# shellcheck disable=SC2154 # stages.sh sets last_release
-use_last_release() {
-  export ASSETMANAGERD_TEST_OLD_TREE=$tools/packaged-$last_release
-  once "packaged-$last_release" build_packaged_release "$last_release" "$ASSETMANAGERD_TEST_OLD_TREE"
+use_packaged_release() { # COMMIT
+  export ASSETMANAGERD_TEST_OLD_TREE=$tools/packaged-$1
+  once "packaged-$1" build_packaged_release "$1" "$ASSETMANAGERD_TEST_OLD_TREE"
 }
 
 # The program is compiled for Java 17, and has to run on newer JDKs, too.
