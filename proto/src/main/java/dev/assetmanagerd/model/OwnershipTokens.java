@@ -25,6 +25,10 @@ public final class OwnershipTokens {
     return ofClaim(claim) + "-" + run;
   }
 
+  public static boolean areOfOneClaim(String token, String other) {
+    return token.regionMatches(0, other, 0, HASH_DIGITS);
+  }
+
   public static boolean isWellFormed(String token) {
     return FORM.matcher(token).matches();
   }

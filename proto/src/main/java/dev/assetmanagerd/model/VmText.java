@@ -34,6 +34,10 @@ public final class VmText {
     return "no VM has the name \"" + name + '"';
   }
 
+  public static String replaced(String name) {
+    return "the name \"" + name + "\" belongs to a VM with another uid";
+  }
+
   /** A hash in the form of a UUID. The state machine compares it, so it must not change. */
   public static String uid(String name, long firstNumber, long createdAt) {
     return UUID.nameUUIDFromBytes((name + " " + firstNumber + " " + createdAt).getBytes(UTF_8))

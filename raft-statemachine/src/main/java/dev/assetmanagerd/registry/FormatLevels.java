@@ -1,6 +1,8 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EditVm;
+import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
@@ -106,9 +108,24 @@ public final class FormatLevels {
     if (isAboutRuns(command) || set.getSnapshot().getNote().getUses().getImageRequiresCount() > 0) {
       kind = Math.max(kind, Feature.VM_RUNS.level());
     }
+    if (needsVmIdentity(command)) {
+      kind = Math.max(kind, Feature.VM_IDENTITY.level());
+    }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
         : kind;
+  }
+
+  private static boolean needsVmIdentity(Command command) {
+    NewHead head = command.getRegisterSet().getHead();
+    EditVm edit = command.hasEditVm() ? command.getEditVm() : head.getEdit();
+    return !edit.getUid().isEmpty()
+        || edit.getRequiresCount() > 0
+        || !head.getImage().isEmpty()
+        || head.getWarningsCount() > 0
+        || !command.getRegisterSet().getSnapshot().getImage().isEmpty()
+        || !command.getRemoveVm().getUid().isEmpty()
+        || !command.getEraseVm().getUid().isEmpty();
   }
 
   private static boolean isAboutRuns(Command command) {

@@ -10,10 +10,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.vm.v1.HostState;
@@ -57,6 +59,27 @@ class VmRulesTest {
     assertThat(vm().getOptions())
         .isEqualTo(
             VmOptions.newBuilder().setKeep(2).setTtlSeconds(9).putLabels("team", "a").build());
+  }
+
+  @Test
+  void commandForAnotherUidIsRejected() {
+    accept(Commands.raiseFormatLevel(9), next("a", ""));
+    EditVm edit = EditVm.newBuilder().setName("vm").setUid("other").build();
+    List<Command> late =
+        List.of(
+            Command.newBuilder().setEditVm(edit).build(),
+            pause("b", "a", set -> set.getHeadBuilder().setEdit(edit)),
+            Command.newBuilder()
+                .setRemoveVm(RemoveVm.newBuilder().setName("vm").setUid("other"))
+                .build(),
+            Command.newBuilder()
+                .setEraseVm(EraseVm.newBuilder().setName("vm").setBackendValue(1).setUid("other"))
+                .build());
+    assertThat(late).extracting(FormatLevels::neededBy).containsOnly(10);
+
+    accept(Commands.raiseFormatLevel(10));
+    assertThat(late).extracting(this::rule).containsOnly(Rule.RULE_VM_REPLACED);
+    assertThat(kept()).containsExactly("a");
   }
 
   @Test

@@ -50,7 +50,6 @@ import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
-import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Context;
 import io.grpc.Contexts;
@@ -150,8 +149,7 @@ final class AgentApi {
                         snapshots.discard(request)),
             SetServiceGrpc.getDeleteVmMethod(), blocking("name", snapshots::deleteVm),
             VmServiceGrpc.getCreateVmMethod(), inTime(vms::create),
-            VmServiceGrpc.getPrepareVmMethod(),
-                inTime((PrepareVmRequest request, Metadata headers) -> vms.prepare(request)),
+            VmServiceGrpc.getPrepareVmMethod(), inTime(vms::prepare),
             VmServiceGrpc.getSaveVmMethod(), blocking(pausing, "name", vms::save),
             VmServiceGrpc.getAwaitVmMethod(),
                 inTime((AwaitVmRequest request, Metadata headers) -> vms.await(request)),

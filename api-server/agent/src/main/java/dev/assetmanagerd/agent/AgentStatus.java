@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +28,7 @@ final class AgentStatus {
   private final ChangeFollower follower;
   private final ClusterOrders orders;
   private int policyVersion;
+  private Map<String, String> saveQuestions = Map.of();
   private List<String> loggedWarnings = List.of();
 
   AgentStatus(
@@ -60,6 +62,7 @@ final class AgentStatus {
         .addAllWarnings(warnings());
     orders.addTo(report);
     report.putAllClaims(vms.service.claims());
+    saveQuestions.forEach((id, vm) -> report.putAcceptedSaves(id, vms.service.acceptedSave(vm)));
     return report;
   }
 
@@ -74,6 +77,7 @@ final class AgentStatus {
       policyVersion = response.getPolicyVersion();
       follower.describeAll();
     }
+    saveQuestions = response.getSaveQuestionsMap();
     vms.service.confirmClaims(response.getDoubtedVmsList());
     orders.take(response);
   }

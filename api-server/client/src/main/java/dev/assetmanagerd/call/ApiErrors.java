@@ -112,7 +112,7 @@ public final class ApiErrors {
   }
 
   /** The work takes longer than the caller waits. The next call continues it. */
-  static StatusRuntimeException notYet(String message, Duration left) {
+  public static StatusRuntimeException notYet(String message, Duration left) {
     long seconds = Math.min(left.toSeconds() + 1, MAX_RETRY_SECONDS);
     RetryInfo retry = RetryInfo.newBuilder().setRetryDelay(Durations.fromSeconds(seconds)).build();
     return status(Code.UNAVAILABLE, message + " in " + seconds + " s", Any.pack(retry));
@@ -180,6 +180,8 @@ public final class ApiErrors {
               ErrorReason.of(error) == ErrorReason.CLAIM_REJECTED
                   ? ErrorReason.CLAIM_REJECTED
                   : ErrorReason.CHANGED_MEANWHILE;
+          case RULE_VM_REPLACED -> ErrorReason.VM_REPLACED;
+          case RULE_STORE_MOVE -> ErrorReason.STORE_MOVING;
           case RULE_VM_STATE -> ErrorReason.VM_OWNED;
           default -> ErrorReason.OTHER;
         };

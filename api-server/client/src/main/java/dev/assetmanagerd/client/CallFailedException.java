@@ -1,5 +1,8 @@
 package dev.assetmanagerd.client;
 
+import com.google.common.base.Enums;
+import com.google.rpc.ErrorInfo;
+import dev.assetmanagerd.model.ErrorInfos;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.stream.Stream;
@@ -13,7 +16,7 @@ public final class CallFailedException extends RuntimeException {
 
   private final Status.Code code;
   private final boolean outcomeUnknown;
-  private final ErrorReason reason;
+  private final ErrorInfo info;
 
   CallFailedException(Status.Code code, boolean outcomeUnknown, String message) {
     this(code, ErrorReason.OTHER, outcomeUnknown, message);
@@ -21,8 +24,19 @@ public final class CallFailedException extends RuntimeException {
 
   public CallFailedException(
       Status.Code code, ErrorReason reason, boolean outcomeUnknown, String message) {
+    this(
+        code,
+        ErrorInfo.newBuilder()
+            .setReason(reason == ErrorReason.OTHER ? code.name() : reason.name())
+            .build(),
+        outcomeUnknown,
+        message);
+  }
+
+  public CallFailedException(
+      Status.Code code, ErrorInfo info, boolean outcomeUnknown, String message) {
     super(message);
-    this.reason = reason;
+    this.info = info;
     this.code = code;
     this.outcomeUnknown = outcomeUnknown;
   }
@@ -44,14 +58,16 @@ public final class CallFailedException extends RuntimeException {
   static CallFailedException of(StatusRuntimeException error, boolean changes) {
     CallFailure failure = CallFailure.of(error);
     String description = error.getStatus().getDescription();
-    if (ErrorReason.of(error) == ErrorReason.NEEDS_TLS) {
+    ErrorReason reason = ErrorReason.of(error);
+    ErrorInfo info = ErrorInfos.of(error);
+    if (reason == ErrorReason.NEEDS_TLS) {
       description = NEEDS_TLS;
     } else if (failure.isUnknownService()) {
       description = "the endpoint does not know this call; if it runs an older program, upgrade it";
     }
     return new CallFailedException(
         failure.isStillWorking() ? Status.Code.DEADLINE_EXCEEDED : error.getStatus().getCode(),
-        ErrorReason.of(error),
+        reason == ErrorReason.OTHER ? info : info.toBuilder().setReason(reason.name()).build(),
         changes && failure.outcomeUnknown(),
         description == null ? "the node gave no reason" : description);
   }
@@ -76,7 +92,12 @@ public final class CallFailedException extends RuntimeException {
   }
 
   public ErrorReason reason() {
-    return reason;
+    return Enums.getIfPresent(ErrorReason.class, info.getReason()).or(ErrorReason.OTHER);
+  }
+
+  /** The reason with its values, even if only a newer program knows it. */
+  public ErrorInfo info() {
+    return info;
   }
 
   public boolean outcomeUnknown() {
@@ -91,7 +112,7 @@ public final class CallFailedException extends RuntimeException {
 
   /** Whether nothing listens at the address. */
   public boolean isConnectionRefused() {
-    return reason == ErrorReason.NOT_CONNECTED
+    return reason() == ErrorReason.NOT_CONNECTED
         && String.valueOf(this.getMessage()).contains("Connection refused");
   }
 }

@@ -21,10 +21,7 @@ public enum ErrorReason {
   VM_NOT_FOUND(Code.NOT_FOUND, "No VM has this name.", "Create or undelete it."),
   VM_EXISTS(Code.ALREADY_EXISTS, "The name is taken.", "Use that VM, or another name."),
   VM_REPLACED(
-      Code.FAILED_PRECONDITION,
-      "The name now belongs to a VM with another uid.",
-      "Drop the call.",
-      "uid"),
+      Code.FAILED_PRECONDITION, "The name now belongs to a VM with another uid.", "Drop the call."),
   VM_OWNED(
       Code.FAILED_PRECONDITION,
       "The VM has another owner.",
@@ -93,7 +90,7 @@ public enum ErrorReason {
   HOST_UNFIT(
       Code.FAILED_PRECONDITION,
       "The host or VMM does not meet the requirements in `unmet`.",
-      "Choose another host. If `bootable`, only the memory does not fit.",
+      "Choose another host. If `bootable` is `true`, you can set `boot_if_unfit` instead.",
       "unmet",
       "bootable"),
   ASSET_NOT_FOUND(
@@ -163,6 +160,10 @@ public enum ErrorReason {
       Code.FAILED_PRECONDITION,
       "The cluster is recovering, or another cluster owns its store.",
       "Run `cluster health`."),
+  STORE_MOVING(
+      Code.FAILED_PRECONDITION,
+      "A move of the store does not allow the call.",
+      "Finish or abort the move."),
   NOT_AN_AGENT(
       Code.FAILED_PRECONDITION,
       "A node received a call for an agent.",

@@ -3,7 +3,9 @@ package dev.assetmanagerd.client;
 import static io.grpc.stub.ClientCalls.blockingUnaryCall;
 
 import com.google.common.base.Throwables;
+import com.google.rpc.ErrorInfo;
 import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.model.ErrorInfos;
 import dev.assetmanagerd.tls.ChannelSecurity;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -23,8 +25,8 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -214,7 +216,7 @@ public final class NodeClient implements AutoCloseable {
       Function<Channel, T> call, boolean changes, boolean repeatable, boolean probes) {
     List<String> reasons = new ArrayList<>();
     boolean unknown = false;
-    Set<ErrorReason> kinds = EnumSet.noneOf(ErrorReason.class);
+    Set<ErrorInfo> kinds = new HashSet<>();
     int begin = first;
     for (int i = 0; i < endpoints.size(); i++) {
       first = (begin + i) % endpoints.size();
@@ -239,12 +241,14 @@ public final class NodeClient implements AutoCloseable {
       Optional.ofNullable(channels.remove(endpoint)).ifPresent(ManagedChannel::shutdownNow);
       unknown |= failure.outcomeUnknown();
       lostAnswer |= unknown;
-      kinds.add(failure.reason());
+      kinds.add(failure.info());
       reasons.add(endpoint + ": " + failure.getMessage());
     }
     throw new CallFailedException(
         Status.Code.UNAVAILABLE,
-        kinds.size() == 1 ? kinds.iterator().next() : ErrorReason.OTHER,
+        kinds.size() == 1
+            ? kinds.iterator().next()
+            : ErrorInfos.of(Status.UNAVAILABLE.asRuntimeException()),
         unknown,
         String.join("; ", reasons));
   }

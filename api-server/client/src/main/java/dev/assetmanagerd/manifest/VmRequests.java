@@ -1,5 +1,6 @@
 package dev.assetmanagerd.manifest;
 
+import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.ApiErrors;
@@ -12,6 +13,9 @@ import dev.assetmanagerd.vm.v1.VmOptions;
 public final class VmRequests {
   /** A save adds four of its own, and a variant may have eight. */
   private static final int MAX_REQUIREMENTS = 4;
+
+  /** A removed requirement keeps its key, so that restoring an old save does not bring it back. */
+  private static final int MAX_WITH_REMOVED = 64;
 
   private VmRequests() {}
 
@@ -45,7 +49,14 @@ public final class VmRequests {
     options
         .getRequiresMap()
         .forEach((key, value) -> HostFacts.checkRequirement(key, value.isEmpty() ? "any" : value));
-    if (Sets.difference(options.getRequiresMap().keySet(), HostFacts.machine().keySet()).size()
+    if (options.getRequiresCount() > MAX_WITH_REMOVED) {
+      throw ApiErrors.invalid(
+          "requires", "may have at most " + MAX_WITH_REMOVED + " keys, including removed ones");
+    }
+    if (Sets.difference(
+                Maps.filterValues(options.getRequiresMap(), value -> !value.isEmpty()).keySet(),
+                HostFacts.machine().keySet())
+            .size()
         > MAX_REQUIREMENTS) {
       throw ApiErrors.invalid("requires", "may have at most " + MAX_REQUIREMENTS + " labels");
     }

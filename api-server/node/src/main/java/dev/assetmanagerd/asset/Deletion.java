@@ -14,6 +14,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.text.DurationText;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -50,12 +51,14 @@ public final class Deletion {
                     .setUndeleteMillis(request.getNow() ? 0 : undeleteWindow.toMillis())
                     .setPurgeDeleted(request.getNow())
                     .setReason(MarkDeleting.Reason.REASON_REQUESTED));
+    // Afterwards, the registry no longer knows which VM has kept it.
+    Optional<KeptSave> save = registry.readLocal(view -> KeptSave.find(view, id));
     return registry
         .propose(scope, scope.keyed(command), registry.deadline())
-        .thenApply(outcome -> response(id, outcome.getDeletionMarked()));
+        .thenApply(outcome -> response(id, save, outcome.getDeletionMarked()));
   }
 
-  private DeleteAssetResponse response(String id, DeletionMarked marked) {
+  private DeleteAssetResponse response(String id, Optional<KeptSave> save, DeletionMarked marked) {
     if (marked.getMarkedCount() > 0 || marked.getPurged()) {
       failPoints.hit(FailPoint.DELETE_AFTER_MARK);
       reaper.run();
@@ -64,6 +67,7 @@ public final class Deletion {
           "asset "
               + id
               + " deleted"
+              + save.map(kept -> "; it was " + kept.text()).orElse("")
               + (marked.getKept()
                   ? "; it can be undeleted for " + DurationText.format(undeleteWindow)
                   : ""));
@@ -99,10 +103,19 @@ public final class Deletion {
                   + id
                   + " is a member of set "
                   + refusal.getSetId()
-                  + "; delete the set first");
+                  + registry
+                      .<Optional<KeptSave>>readLocal(
+                          view -> KeptSave.find(view, refusal.getSetId()))
+                      .map(kept -> ", which is " + kept.text() + "; " + kept.advice())
+                      .orElse("; delete the set first"));
       case WHY_KEPT_FOR_VM ->
           response(
-              false, "asset " + id + " is the head of a VM; use \"vm restore\" or \"vm delete\"");
+              false,
+              "asset "
+                  + id
+                  + " is the head of a VM"
+                  + save.map(kept -> ", " + ApiErrors.quoted(kept.vm())).orElse("")
+                  + "; use \"vm restore\" or \"vm delete\"");
       case WHY_TOO_YOUNG, WHY_UNSPECIFIED, UNRECOGNIZED ->
           throw new IllegalStateException("not an answer to this command: " + marked);
     };

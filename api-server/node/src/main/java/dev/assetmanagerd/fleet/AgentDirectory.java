@@ -1,5 +1,6 @@
 package dev.assetmanagerd.fleet;
 
+import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.v1.ReportRequest;
@@ -11,12 +12,14 @@ import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.HostState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -41,6 +44,8 @@ public final class AgentDirectory implements AutoCloseable {
 
   private static final int SWARMS_MAX = 1_000;
 
+  private static final int QUESTIONS_MAX = 256;
+
   private static final class Known {
     Agent agent = Agent.getDefaultInstance();
     Map<String, Host> holdings = Map.of();
@@ -51,7 +56,15 @@ public final class AgentDirectory implements AutoCloseable {
     /** Assets to prefetch, by the ids of the orders. */
     final Map<String, Asset> orders = new HashMap<>();
 
-    /** Completes when there is an order. */
+    /**
+     * The VMs that forks ask about, by the ids of the questions. A lost question is asked again.
+     */
+    final Map<String, String> questions = new HashMap<>();
+
+    final Cache<String, AcceptedSave> answers =
+        CacheBuilder.newBuilder().concurrencyLevel(1).maximumSize(QUESTIONS_MAX).build();
+
+    /** Completes when there is an order or a question. */
     CompletableFuture<Boolean> waiting = new CompletableFuture<>();
   }
 
@@ -97,6 +110,7 @@ public final class AgentDirectory implements AutoCloseable {
     sightings.add(known.agent);
     known.holdings = report.getHoldingsMap();
     known.claims = report.getClaimsMap();
+    known.answers.putAll(report.getAcceptedSavesMap());
     known.snapshots =
         report.hasSnapshots()
             ? known.snapshots.after(report.getSnapshots())
@@ -152,7 +166,9 @@ public final class AgentDirectory implements AutoCloseable {
           known.agent.toBuilder()
               .setConnected(connected)
               .setSilentMillis(silence(known).toMillis()));
-      if (withClaims) {
+      if (withClaims && !request.getQuestionId().isEmpty()) {
+        ask(known, request).ifPresent(entry::setAnswer);
+      } else if (withClaims) {
         entry.putAllClaims(known.claims);
       }
       if (request.getPrefetch()) {
@@ -163,6 +179,27 @@ public final class AgentDirectory implements AutoCloseable {
       }
     }
     return response.build();
+  }
+
+  private static Optional<AcceptedSave> ask(Known known, ListAgentsRequest request) {
+    AcceptedSave answer = known.answers.getIfPresent(request.getQuestionId());
+    if (answer == null) {
+      if (known.questions.size() < QUESTIONS_MAX) {
+        known.questions.put(request.getQuestionId(), request.getQuestionVm());
+      }
+      known.waiting.complete(true);
+    }
+    return Optional.ofNullable(answer);
+  }
+
+  synchronized Map<String, String> takeQuestions(String hostId) {
+    Known known = agents.get(hostId);
+    if (known == null) {
+      return Map.of();
+    }
+    Map<String, String> questions = Map.copyOf(known.questions);
+    known.questions.clear();
+    return questions;
   }
 
   private static void order(Known known, Asset asset) {

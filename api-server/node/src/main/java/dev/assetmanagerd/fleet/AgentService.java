@@ -201,6 +201,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     ReportResponse.Builder response =
         ReportResponse.newBuilder()
             .putAllOrders(orders)
+            .putAllSaveQuestions(directory.takeQuestions(agentId))
             .setLeads(raft.isLeader())
             .setLacksSnapshots(directory.lacksSnapshots(agentId))
             .setSignsRequests(direct.isOffered())

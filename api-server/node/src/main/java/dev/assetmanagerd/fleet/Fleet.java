@@ -15,7 +15,9 @@ import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.HostState;
+import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -24,6 +26,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -102,6 +105,11 @@ public final class Fleet {
   /** The claims in a host's last report. Blocks. */
   public List<HostState> claimsOf(String host) {
     return agents.claimsOf(host).join();
+  }
+
+  /** Asks a host for the latest save of a VM. Empty if it does not answer. Blocks. */
+  public Optional<AcceptedSave> acceptedSave(String host, String vm, Deadline end) {
+    return agents.acceptedSave(host, vm, end);
   }
 
   private List<String> members() {

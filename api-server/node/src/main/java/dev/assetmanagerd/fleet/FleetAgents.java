@@ -1,6 +1,8 @@
 package dev.assetmanagerd.fleet;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.host.prefetch.HostSelector;
@@ -10,21 +12,28 @@ import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.HostState;
+import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Asks all nodes about their agents. Futures never fail because of a node. Thread-safe. */
 record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+  private static final Backoff QUESTIONS = Backoff.ofMillis(20, 250);
 
   private record Answers(List<Entry> entries, List<String> unreachable) {}
 
@@ -56,6 +65,33 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
                 answers.entries().stream()
                     .flatMap(entry -> entry.getClaimsMap().values().stream())
                     .toList());
+  }
+
+  /** Takes the first answer, so that a frozen node delays nothing. Blocks. */
+  Optional<AcceptedSave> acceptedSave(String host, String vm, Deadline end) {
+    ListAgentsRequest request =
+        ListAgentsRequest.newBuilder()
+            .setClaimsOf(host)
+            .setQuestionVm(vm)
+            .setQuestionId(UUID.randomUUID().toString())
+            .build();
+    CompletableFuture<AcceptedSave> answer = new CompletableFuture<>();
+    Consumer<ListAgentsResponse> take =
+        response ->
+            response.getEntriesList().stream()
+                .filter(Entry::hasAnswer)
+                .forEach(entry -> answer.complete(entry.getAnswer()));
+    for (int round = 0;
+        !answer.isDone() && !end.isExpired() && !Thread.currentThread().isInterrupted();
+        round++) {
+      for (String id : links.otherIds()) {
+        var unused =
+            links.call(id, HostServiceGrpc.getListAgentsMethod(), request, end).thenAccept(take);
+      }
+      take.accept(own.list(request));
+      var unused = Await.failure(answer, QUESTIONS.pause(round));
+    }
+    return answer.isDone() ? Optional.of(answer.join()) : Optional.empty();
   }
 
   private List<Entry> withUnreported(List<Entry> reported, HostSelector selector) {

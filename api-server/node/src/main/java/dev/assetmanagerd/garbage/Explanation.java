@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.KeptSave;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
@@ -82,11 +83,27 @@ final class Explanation {
     view.sets()
         .holders(id, MAX_SETS)
         .forEach(
-            set -> response.addReasons(reason(Kind.KIND_IN_SET, "it is a member of set " + set)));
-    view.snapshots()
-        .keeper(id)
+            set ->
+                response.addReasons(
+                    reason(
+                        Kind.KIND_IN_SET,
+                        "it is a member of set "
+                            + set
+                            + KeptSave.find(view, set)
+                                .map(save -> ", which is " + save.text())
+                                .orElse(""))));
+    KeptSave.find(view, id)
         .ifPresent(
-            vm -> response.addReasons(reason(Kind.KIND_KEPT_FOR_VM, "the VM " + vm + " keeps it")));
+            save ->
+                response.addReasons(
+                    reason(
+                        Kind.KIND_KEPT_FOR_VM,
+                        "the VM "
+                            + save.vm()
+                            + " keeps it"
+                            + (save.checkpoint().isEmpty()
+                                ? ""
+                                : " as the checkpoint " + ApiErrors.quoted(save.checkpoint())))));
     Holding holding = holding(view, id);
     if (holding.count() > 0) {
       response.addReasons(reason(Kind.KIND_LEASED, holding.text()));

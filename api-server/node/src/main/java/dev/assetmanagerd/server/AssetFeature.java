@@ -18,6 +18,7 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.erasure.ErasureWatch;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.fleet.Fleet;
 import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.LocalCopies;
@@ -45,6 +46,7 @@ import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.vm.OwnerService;
+import dev.assetmanagerd.vm.OwnerWaits;
 import dev.assetmanagerd.vm.VmEraser;
 import dev.assetmanagerd.vm.VmService;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
@@ -97,7 +99,8 @@ record AssetFeature(
       String lineage) {}
 
   /** Starts the feature. A stop drops times of access that are not stored yet. */
-  static AssetFeature start(NodeContext node, Inputs in, Supplier<List<String>> hostClaims) {
+  static AssetFeature start(
+      NodeContext node, Inputs in, Supplier<List<String>> hostClaims, Supplier<Fleet> fleet) {
     Executor closers = node.threads(Threads.pool("asset-close-%d", CLOSING_THREADS));
     ThreadPoolExecutor fetchers = node.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
     // When all are busy, a call fetches on its own thread: it never waits for the bytes of others.
@@ -230,6 +233,7 @@ record AssetFeature(
             in.signatures(),
             notes,
             new VmEraser(calls, erasures, garbage::reap),
+            new OwnerWaits(calls, fleet),
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
     node.serve(VmServiceGrpc.bindService(vms));

@@ -41,6 +41,7 @@ import dev.assetmanagerd.fleet.AgentDirectory;
 import dev.assetmanagerd.fleet.AgentOrders;
 import dev.assetmanagerd.fleet.AgentService;
 import dev.assetmanagerd.fleet.BlobHeals;
+import dev.assetmanagerd.fleet.Fleet;
 import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.fleet.PrefetchFeature;
 import dev.assetmanagerd.fleet.SlowFetches;
@@ -237,9 +238,11 @@ record NodeFeatures(
     NodeConfig config = in.config();
     RegistryAccess registry = node.registry();
     AssetSettings settings = in.assets();
-    // A recovery asks the fleet, which can only be built after the assets.
+    // Recoveries and forks ask the fleet, which can only be built after the assets.
     CompletableFuture<HostClaims> hostClaims = new CompletableFuture<>();
-    AssetFeature assets = AssetFeature.start(node, in, () -> hostClaims.join().restore());
+    CompletableFuture<Fleet> fleet = new CompletableFuture<>();
+    AssetFeature assets =
+        AssetFeature.start(node, in, () -> hostClaims.join().restore(), fleet::join);
     node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
     node.serve(BuildServiceGrpc.bindService(new BuildListing(registry)));
     node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
@@ -260,6 +263,7 @@ record NodeFeatures(
             assets.access(),
             links,
             config.storage().cache().directory().resolve("agents"));
+    fleet.complete(prefetch.fleet());
     hostClaims.complete(
         new HostClaims(registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
     ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);

@@ -8,6 +8,7 @@ import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.NewHead;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
@@ -40,19 +41,28 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
- * Plans heads that consist of files which exist: for a new VM, a restore, another image, or larger
- * disks. Each is a set of its own, so a VM's head is always its newest snapshot.
+ * Plans heads that consist of files which exist: for a new VM, a restore, another image, larger
+ * disks or other requirements. Each is a set of its own, so a VM's head is always its newest
+ * snapshot.
  */
 public record HeadPlans(VmViews vms, SignaturePolicy policy) {
   public record Plan(CreateSetRequest set, NewHead head, List<Warning> warnings) {}
 
   /** The content of a set, with the ids of its members. */
-  private record Source(String id, Manifest manifest, SnapshotNote note) {}
+  private record Source(String id, Manifest manifest, SnapshotNote note, String image) {
+    boolean hasFilesOf(Source other) {
+      return Manifests.files(manifest).equals(Manifests.files(other.manifest));
+    }
+  }
 
-  public Plan create(CreateVmRequest request) {
+  /**
+   * Plans the first head of a VM.
+   *
+   * @param ownerIsSilent whether the owner of a forked VM could not be asked for its latest save
+   */
+  public Plan create(CreateVmRequest request, boolean ownerIsSilent) {
     VmOptions.Builder options = VmOptions.newBuilder();
     VmOptions given = VmRequests.options(request);
     String from = Fields.idChannelOrVm("from", request.getFrom());
@@ -68,13 +78,9 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
           .setMonitor(vms.options(other).getMonitor())
           .putAllRequires(vms.options(other).getRequiresMap());
       if (!request.getCheckpoint().isEmpty()) {
-        from = vms.checkpoint("checkpoint", other, request.getCheckpoint());
+        from = vms.checkpoint("checkpoint", other, request.getCheckpoint(), warnings);
       } else if (VmRows.busy(other, record).isPresent()) {
-        warnings.add(
-            WarningReason.SOURCE_IN_USE.of(
-                "the VM "
-                    + ApiErrors.quoted(other)
-                    + " is in use; the fork has its last durable save"));
+        warnings.add(forkWarning(other, record, ownerIsSilent));
       }
     }
     Source source = trusted("from", from);
@@ -83,24 +89,53 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
         set(request.getName(), options, source).addAncestors(source.id()).build(),
         NewHead.newBuilder()
             .setCreate(options)
+            .setImage(source.image())
             .setEdit(EditVm.newBuilder().setHost(VmRequests.host(request.getHost())))
             .build(),
         warnings);
   }
 
+  private Warning forkWarning(String name, VmRecord vm, boolean ownerIsSilent) {
+    String head = vms.view().snapshots().newest(name).orElse("");
+    String host = vm.getOwner().getHost();
+    if (ownerIsSilent) {
+      return WarningReason.OWNER_UNREACHABLE.of(
+          "host %s, which owns the VM %s, does not answer and may have a newer save; the fork has the save %s"
+              .formatted(host, ApiErrors.quoted(name), head),
+          Map.of("save_id", head, "owner_host", host));
+    }
+    String text =
+        "the VM " + ApiErrors.quoted(name) + " is in use; the fork has its last durable save";
+    return vm.hasOwner()
+        ? WarningReason.SOURCE_IN_USE.of(text, Map.of("save_id", head))
+        : WarningReason.SAVE_NOT_LATEST.of(text);
+  }
+
   public Plan restore(RestoreVmRequest request) {
     String name = request.getName();
     var unused = vms.live("name", name);
+    EditVm edit = EditVm.newBuilder().setUid(vms.checkedUid(name, request.getUid())).build();
+    List<Warning> warnings = new ArrayList<>();
+    Source source =
+        source("checkpoint", vms.checkpoint("checkpoint", name, request.getCheckpoint(), warnings));
+    boolean nothingToUndo =
+        !source.note().getCheckpoint().isEmpty()
+            && isCopy(vms.view().snapshots().newest(name).orElseThrow(), source);
     return replacing(
-        name,
-        source("checkpoint", vms.checkpoint("checkpoint", name, request.getCheckpoint())),
-        "restore",
-        EditVm.getDefaultInstance(),
-        List.of());
+        name, source, request.getNoUndo() || nothingToUndo ? "" : "restore", edit, warnings);
+  }
+
+  /** Whether an earlier restore or update has made this unnamed save of the same files. */
+  private boolean isCopy(String id, Source original) {
+    SnapshotRecord save = vms.view().snapshots().find(id).orElseThrow();
+    return !id.equals(original.id())
+        && save.getPublication().isEmpty()
+        && save.getNote().getCheckpoint().isEmpty()
+        && source("name", id).hasFilesOf(original);
   }
 
   /**
-   * The new head has no memory, because that fits only the disks that it was saved with.
+   * A head with other disks has no memory, because that fits only the disks that it was saved with.
    *
    * @param disks says which disks of that head a new image keeps
    */
@@ -114,6 +149,11 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
               "name: the VM " + ApiErrors.quoted(name) + " has just been saved; try again"));
     }
     List<String> memory = FileRole.monitorFiles(head.manifest().getVariants(0), head.note());
+    if (request.getImage().isEmpty()
+        && request.getDiskBytesCount() == 0
+        && (memory.isEmpty() || !request.getDiscardMemory())) {
+      return replacing(name, head, "", edit, List.of());
+    }
     List<Warning> warnings =
         new ArrayList<>(
             memory.isEmpty()
@@ -151,7 +191,13 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
                     : file);
     return replacing(
         name,
-        new Source(head.id(), next, SnapshotNote.newBuilder().setUses(uses).build()),
+        new Source(
+            head.id(),
+            next,
+            SnapshotNote.newBuilder().setUses(uses).build(),
+            request.getImage().isEmpty()
+                ? head.image()
+                : source("image", request.getImage()).image()),
         "update",
         edit,
         warnings);
@@ -224,24 +270,41 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     return larger;
   }
 
+  /**
+   * @param verb names the checkpoint that the former head becomes; empty for no checkpoint
+   */
   private Plan replacing(
-      String name, Source source, String verb, EditVm edit, List<Warning> warnings) {
+      String name, Source source, String verb, EditVm edit, List<Warning> earlier) {
     SnapshotRows snapshots = vms.view().snapshots();
     String former = snapshots.newest(name).orElseThrow();
-    String text = snapshots.find(former).orElseThrow().getNote().getCheckpoint();
-    if (text.isEmpty()) {
-      text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
+    NewHead.Builder head = NewHead.newBuilder().setEdit(edit).setImage(source.image());
+    List<Warning> warnings = new ArrayList<>(earlier);
+    if (verb.isEmpty()) {
+      // Only a save applies the retention policy, so copies would pile up until then.
+      snapshots.kept(name).stream()
+          .skip(1)
+          .filter(id -> isCopy(id, source))
+          .forEach(head.getEditBuilder()::addRemoveCheckpoints);
+    } else {
+      String own = snapshots.find(former).orElseThrow().getNote().getCheckpoint();
+      String text =
+          own.isEmpty() ? "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds()) : own;
+      head.setCheckpoint(text);
+      warnings.add(
+          WarningReason.CHECKPOINT_KEPT.of(
+              "the former head stays as the checkpoint " + ApiErrors.quoted(text),
+              Map.of("checkpoint", text, "save_id", former)));
     }
+    CreateSetRequest.Builder set =
+        set(name, vms.options(name).toBuilder().putAllRequires(edit.getRequiresMap()), source);
+    boolean resumes =
+        !FileRole.monitorFiles(source.manifest().getVariants(0), source.note()).isEmpty();
+    require(
+        set.getManifestBuilder(),
+        Maps.filterKeys(
+            edit.getRequiresMap(), key -> resumes || !HostFacts.OF_MEMORY.contains(key)));
     return new Plan(
-        set(name, vms.options(name), source).addAncestors(snapshots.names(former).get(1)).build(),
-        NewHead.newBuilder().setCheckpoint(text).setEdit(edit).build(),
-        Stream.concat(
-                warnings.stream(),
-                Stream.of(
-                    WarningReason.CHECKPOINT_KEPT.of(
-                        "the former head stays as the checkpoint " + ApiErrors.quoted(text),
-                        Map.of("checkpoint", text, "save_id", former))))
-            .toList());
+        set.addAncestors(snapshots.names(former).get(1)).build(), head.build(), warnings);
   }
 
   private static CreateSetRequest.Builder set(
@@ -253,17 +316,27 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
             .setNote(source.note().toBuilder().clearCheckpoint())
             .setKeepProofs(true);
     set.getVmBuilder().setName(name).setTtlSeconds(options.getTtlSeconds());
-    set.getManifestBuilder()
-        .getVariantsBuilderList()
-        .forEach(
-            variant ->
-                variant.putAllRequires(
-                    Maps.filterEntries(
-                        options.getRequiresMap(),
-                        one ->
-                            one.getKey().startsWith(HostFacts.LABEL)
-                                && !one.getValue().isEmpty())));
+    require(
+        set.getManifestBuilder(),
+        Maps.filterKeys(options.getRequiresMap(), key -> key.startsWith(HostFacts.LABEL)));
     return set;
+  }
+
+  /** An empty value removes a requirement, unless that is what chooses between the variants. */
+  private static void require(Manifest.Builder manifest, Map<String, String> requires) {
+    List<Variant.Builder> variants = manifest.getVariantsBuilderList();
+    requires.forEach(
+        (key, value) -> {
+          if (!value.isEmpty()) {
+            variants.forEach(variant -> variant.putRequires(key, value));
+          } else if (variants.stream()
+                  .map(variant -> variant.getRequiresOrDefault(key, ""))
+                  .distinct()
+                  .count()
+              == 1) {
+            variants.forEach(variant -> variant.removeRequires(key));
+          }
+        });
   }
 
   /** The head gets other labels, so the policy must see the set that it is made of. */
@@ -292,6 +365,12 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
           .setManifestBytes(view.metadata(id).orElseThrow())
           .addAllSignatures(view.signatures(id));
     }
-    return new Source(id, manifest.build(), set.getSnapshot().getNote());
+    String image =
+        view.snapshots()
+            .find(id)
+            .filter(save -> !save.getVm().isEmpty())
+            .map(SnapshotRecord::getImage)
+            .orElse(id);
+    return new Source(id, manifest.build(), set.getSnapshot().getNote(), image);
   }
 }

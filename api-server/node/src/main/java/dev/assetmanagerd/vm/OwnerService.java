@@ -58,7 +58,7 @@ public record OwnerService(
                   .setConfined(confinesVms);
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
-            service.awaitRelease(name);
+            service.waits().awaitRelease(name);
             notes.requireResumable(name);
           }
           if (state.getStep() != HostState.Step.STEP_REPORT

@@ -10,11 +10,12 @@ import java.io.IOException;
 
 /** Erases VMs from the registry and the store. Nodes and agents follow the registry. Blocks. */
 public record VmEraser(RegistryAccess registry, ErasureRecords records, Runnable wakeReaper) {
-  Command.Builder command(DeleteVmRequest request) {
+  Command.Builder command(DeleteVmRequest request, String uid) {
     return Command.newBuilder()
         .setEraseVm(
             EraseVm.newBuilder()
                 .setName(request.getName())
+                .setUid(uid)
                 .setForce(request.getForce())
                 .setBackend(records.backend().get()));
   }

@@ -1,37 +1,31 @@
 package dev.assetmanagerd.vm;
 
-import com.google.common.collect.Comparators;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.call.VmErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.ImportVm;
+import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.log.v1.UndeleteVm;
-import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.SnapshotRequests;
 import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.set.v1.FileUses;
@@ -53,16 +47,13 @@ import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Clock;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 
@@ -77,11 +68,10 @@ public record VmService(
     SignatureCheck signatures,
     VmNotes notes,
     VmEraser eraser,
+    OwnerWaits waits,
     Clock clock,
     Executor threads)
     implements VmServiceGrpc.AsyncService {
-  private static final Duration RELEASE_WAIT = Duration.ofSeconds(4);
-  private static final Duration POLL = Duration.ofMillis(20);
 
   /** Changes a VM, and returns warnings. */
   private interface Change {
@@ -99,11 +89,13 @@ public record VmService(
             throw notAnAgent();
           }
           Optional<String> original = Fields.vmOf(request.getFrom());
-          original.ifPresent(this::awaitRelease);
-          if (original.isPresent() && request.getCheckpoint().isEmpty()) {
+          original.ifPresent(waits::awaitRelease);
+          boolean forksHead = original.isPresent() && request.getCheckpoint().isEmpty();
+          if (forksHead) {
             notes.requireResumable(Fields.id("from", original.get()));
           }
-          return addHead(scope, request.getFrom(), plans -> plans.create(request));
+          boolean ownerIsSilent = forksHead && !waits.awaitAcceptedSaves(original.get());
+          return addHead(scope, request.getFrom(), plans -> plans.create(request, ownerIsSilent));
         });
   }
 
@@ -114,7 +106,7 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          awaitRelease(name);
+          waits.awaitRelease(name);
           return addHead(scope, "", plans -> plans.restore(request));
         });
   }
@@ -126,59 +118,26 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          EditVm edit = read(vms -> edit(vms, request));
-          if (request.getImage().isEmpty() && request.getDiskBytesCount() == 0) {
-            return propose(scope, request, Command.newBuilder().setEditVm(edit));
+          List<Warning> warnings = new ArrayList<>();
+          EditVm edit = read(vms -> VmChanges.edit(vms, request, warnings));
+          if (!VmChanges.needsNewHead(request)) {
+            warnings.addAll(propose(scope, request, Command.newBuilder().setEditVm(edit)));
+            return warnings;
           }
-          awaitRelease(name);
+          waits.awaitRelease(name);
           notes.requireResumable(name);
           GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
           FileUses disks =
               request.getImage().isEmpty()
                   ? FileUses.getDefaultInstance()
                   : new SavedDisks(sets.files(), head).uses();
-          return addHead(
-              scope,
-              request.getImage(),
-              plans -> plans.update(request, edit, head.getAsset().getId(), disks));
+          warnings.addAll(
+              addHead(
+                  scope,
+                  request.getImage(),
+                  plans -> plans.update(request, edit, head.getAsset().getId(), disks)));
+          return warnings;
         });
-  }
-
-  private static EditVm edit(VmViews vms, UpdateVmRequest request) {
-    var unused = vms.live("name", request.getName());
-    EditVm.Builder edit =
-        EditVm.newBuilder()
-            .setName(request.getName())
-            .putAllLabels(Fields.labels("labels", request.getLabelsMap()));
-    for (String key : Set.copyOf(request.getRemoveLabelsList())) {
-      if (request.containsLabels(key)) {
-        throw ApiErrors.invalid("remove_labels", key, "is also among the labels to set");
-      }
-      edit.addRemoveLabels(Fields.requiredText("remove_labels", key, Fields.MAX_LABEL_KEY_CHARS));
-    }
-    if (edit.getRemoveLabelsCount() > Listing.LABELS_MAX) {
-      throw ApiErrors.invalid("remove_labels", "may have at most " + Listing.LABELS_MAX + " keys");
-    }
-    request.getRemoveCheckpointsList().stream()
-        .distinct()
-        .forEach(
-            text ->
-                edit.addRemoveCheckpoints(
-                    vms.checkpoint("remove_checkpoints", request.getName(), text)));
-    if (request.hasKeep()) {
-      VmRequests.checkKeep(request.getKeep());
-      edit.setKeep(request.getKeep());
-    }
-    if (request.hasTtlSeconds()) {
-      edit.setTtlSeconds(Fields.seconds("ttl_seconds", request.getTtlSeconds()));
-    }
-    if (request.hasHost()) {
-      edit.setHost(VmRequests.host(request.getHost()));
-    }
-    if (request.hasMonitor()) {
-      edit.setMonitor(Fields.text("monitor", request.getMonitor(), Fields.MAX_NAME_CHARS));
-    }
-    return edit.build();
   }
 
   @Override
@@ -194,35 +153,16 @@ public record VmService(
                 scope,
                 request,
                 Command.newBuilder()
-                    .setForceRelease(this.<ForceRelease>read(vms -> forceRelease(vms, request))));
+                    .setForceRelease(
+                        this.<ForceRelease>read(vms -> VmChanges.forceRelease(vms, request))));
           }
-          awaitRelease(name);
+          waits.awaitRelease(name);
           Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
           if (busy.isPresent()) {
             throw ErrorReason.VM_OWNED.error("name: " + busy.get());
           }
           return List.of();
         });
-  }
-
-  private static ForceRelease forceRelease(VmViews vms, ReleaseVmRequest request) {
-    ForceRelease command =
-        ForceRelease.newBuilder()
-            .setName(request.getName())
-            .setExpectedHead(Fields.optionalId("expected_head", request.getExpectedHead()))
-            .setOwnershipToken(request.getOwnershipToken())
-            .setDirectory(
-                Fields.text("directory", request.getDirectory(), Fields.MAX_LOCATION_CHARS))
-            .build();
-    if (vms.view().has(Feature.VM_RUNS)) {
-      return command;
-    }
-    // At this format level the command cannot carry the preconditions, so check them just before.
-    Optional<String> otherOwner = VmRows.otherOwner(command, vms.rows().get(request.getName()));
-    if (otherOwner.isPresent()) {
-      throw ErrorReason.VM_OWNED.error("name: " + otherOwner.get());
-    }
-    return command.toBuilder().clearOwnershipToken().clearDirectory().build();
   }
 
   @Override
@@ -233,19 +173,23 @@ public record VmService(
         response,
         (scope, name) -> {
           if (!request.getForce()) {
-            awaitRelease(name);
+            waits.awaitRelease(name);
           }
           if (request.getErase()) {
             notes.reconciler().catchUp(); // a fork that only the store knows may share its blobs
           }
+          String uid = read(vms -> vms.checkedUid(name, request.getUid()));
           return propose(
               scope,
               request,
               request.getErase()
-                  ? eraser.command(request)
+                  ? eraser.command(request, uid)
                   : Command.newBuilder()
                       .setRemoveVm(
-                          RemoveVm.newBuilder().setName(name).setForce(request.getForce())));
+                          RemoveVm.newBuilder()
+                              .setName(name)
+                              .setUid(uid)
+                              .setForce(request.getForce())));
         });
   }
 
@@ -349,11 +293,15 @@ public record VmService(
           List<Warning> warnings = new ArrayList<>();
           try {
             warnings.addAll(
-                before.isPresent() ? warningsOf(request, before.get()) : change.make(scope, name));
+                before.isPresent()
+                    ? VmChanges.warningsOf(request, before.get())
+                    : change.make(scope, name));
           } catch (StatusRuntimeException e) {
-            throw ErrorReason.of(e) == ErrorReason.VM_OWNED ? withOwner(e, request, name) : e;
+            throw ErrorReason.of(e) == ErrorReason.VM_OWNED
+                ? VmChanges.withOwner(e, request, read(vms -> vms.rows().get(name)))
+                : e;
           }
-          if (movesNoBytes(request)) {
+          if (VmChanges.movesNoBytes(request)) {
             notes
                 .awaitBriefly(name)
                 .map(WarningReason.RECOVERY_RECORD_DELAYED::of)
@@ -367,50 +315,18 @@ public record VmService(
           return read(
               vms ->
                   Warnings.add(
-                          VmResponse.newBuilder().setVm(vms.describe(name).clearSaves()), warnings)
+                          VmResponse.newBuilder()
+                              .setVm(
+                                  vms.describeChanged(
+                                      name, before.orElse(Outcome.getDefaultInstance()))),
+                          warnings)
                       .build());
         });
   }
 
-  /** Such calls work while the store is away, so that a VM can move to another host. */
-  private static boolean movesNoBytes(Message request) {
-    return request instanceof ReleaseVmRequest
-        || (request instanceof UpdateVmRequest update
-            && update.getImage().isEmpty()
-            && update.getDiskBytesCount() == 0);
-  }
-
   private List<Warning> propose(CallScope scope, Message request, Command.Builder command) {
-    return warningsOf(
+    return VmChanges.warningsOf(
         request, registry.proposeAndWait(scope, scope.keyed(command), registry.deadline()));
-  }
-
-  /** Outcomes are stored without reasons, but each command has only one kind of warning. */
-  private static List<Warning> warningsOf(Message request, Outcome outcome) {
-    WarningReason reason = WarningReason.OWNER_ABANDONED;
-    if (request instanceof UpdateVmRequest) {
-      reason = WarningReason.OPTIONS_NOT_KEPT;
-    } else if (request instanceof UndeleteVmRequest) {
-      reason = WarningReason.SAVE_NOT_UNDELETED;
-    }
-    return reason.ofAll(outcome.getVmChanged().getWarningsList());
-  }
-
-  /** A rejection says only that the VM is not free. */
-  private StatusRuntimeException withOwner(
-      StatusRuntimeException error, Message request, String name) {
-    VmRecord vm = read(vms -> vms.rows().get(name));
-    if (request instanceof ReleaseVmRequest release) {
-      if (vm.hasOwner()
-          && !OwnershipTokens.permits(
-              release.getOwnershipToken(), vm.getClaim(), vm.getOwner().getRun())) {
-        return ErrorReason.STALE_TOKEN.addTo(error);
-      }
-      if (release.getForce()) {
-        return ErrorReason.NOT_OWNER.addTo(error, VmErrors.values(vm.getOwner()));
-      }
-    }
-    return VmErrors.busy(error, vm.getOwner(), VmRows.pending(vm));
   }
 
   /**
@@ -423,7 +339,12 @@ public record VmService(
     if (!source.isEmpty() && Fields.vmOf(source).isEmpty()) {
       recordUse(source);
     }
-    sets.addHead(scope, plan.set(), plan.head());
+    NewHead.Builder head = plan.head().toBuilder();
+    boolean identifies = registry.readLocal(view -> view.has(Feature.VM_IDENTITY));
+    sets.addHead(
+        scope,
+        plan.set(),
+        (identifies ? head.addAllWarnings(plan.warnings()) : head.clearImage()).build());
     return plan.warnings();
   }
 
@@ -435,20 +356,6 @@ public record VmService(
             CallScope.ofThisNode(),
             Command.newBuilder().setTouchAssets(TouchAssets.newBuilder().addAssetIds(id)),
             registry.deadline());
-  }
-
-  /** Waits a short time for a VM that only an upload keeps from being free. The command decides. */
-  void awaitRelease(String name) {
-    Deadline end =
-        Deadlines.after(
-            Comparators.min(RELEASE_WAIT, Deadlines.left(registry.deadline()).dividedBy(2)));
-    VmRecord vm = read(vms -> vms.rows().get(name));
-    while ((vm.hasOwner() ? vm.getOwner().getReleasing() : VmRows.busy(name, vm).isPresent())
-        && !end.isExpired()) {
-      Await.pauseUninterruptibly(POLL);
-      Answers.checkAwaited();
-      vm = registry.readLocal(view -> view.snapshots().vms().get(name));
-    }
   }
 
   <T> T read(Function<VmViews, T> query) {

@@ -5,13 +5,16 @@ import com.google.common.collect.Sets;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.VmErrors;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetContent;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
@@ -70,7 +73,43 @@ public record VmViews(RegistryView view, long nowSeconds) {
 
   /** Describes a VM that has a record, with all its saves. */
   public Vm.Builder describe(String name) {
-    return describe(name, view.snapshots().kept(name));
+    Vm.Builder vm = describe(name, view.snapshots().kept(name));
+    if (vm.hasHead()) {
+      Asset head = view.asset(vm.getHead().getId()).orElseThrow();
+      Map<String, String> ids = SetContent.idsOf(view.sets().members(head));
+      variant(head).getFilesList().stream()
+          .filter(file -> Manifests.isInherited(file) && ids.containsKey(file.getChecksum()))
+          .forEach(file -> vm.putSharedFiles(file.getName(), ids.get(file.getChecksum())));
+    }
+    return vm;
+  }
+
+  /** Describes the VM that a command has changed, even if another one has its name now. */
+  Vm.Builder describeChanged(String name, Outcome outcome) {
+    VmRecord changed = outcome.getVm();
+    String uid = VmRows.uid(name, changed);
+    if (!outcome.hasVm() || uid.equals(VmRows.uid(name, rows().get(name)))) {
+      return describe(name).clearSaves();
+    }
+    return Vm.newBuilder()
+        .setName(name)
+        .setUid(uid)
+        .setState("deleted")
+        .setOptions(changed.getOptions())
+        .setOrigin(changed.getOrigin())
+        .setCreatedAt(changed.getCreatedAt());
+  }
+
+  /**
+   * Checks the uid that a caller expects. Returns it if the format level lets the command check it
+   * again.
+   */
+  String checkedUid(String name, String uid) {
+    if (!Fields.optionalId("uid", uid).isEmpty()
+        && rows().find(name).filter(vm -> !VmRows.uid(name, vm).equals(uid)).isPresent()) {
+      throw ErrorReason.VM_REPLACED.error("uid: " + VmText.replaced(name));
+    }
+    return view.has(Feature.VM_IDENTITY) ? uid : "";
   }
 
   private Vm.Builder describe(String name, List<String> saves) {
@@ -158,6 +197,8 @@ public record VmViews(RegistryView view, long nowSeconds) {
         .setId(id)
         .setCreatedAt(set.getCreatedAt())
         .setResume(resume)
+        .setImage(view.snapshots().find(id).orElseThrow().getImage())
+        .putAllRequires(variant.getRequiresMap())
         .setCheckpoint(summary.getNote().getCheckpoint())
         .setMonitor(resume ? variant.getRequiresOrDefault(HostFacts.MONITOR, "") : "")
         .setDamaged(set.getStatus() == AssetStatus.ASSET_STATUS_ERROR)
@@ -166,8 +207,8 @@ public record VmViews(RegistryView view, long nowSeconds) {
         .build();
   }
 
-  /** Returns the id of the save that has this id or this text. */
-  String checkpoint(String field, String name, String text) {
+  /** Returns the id of the save that has this id, or of the newest with this text. */
+  String checkpoint(String field, String name, String text, List<Warning> warnings) {
     Fields.requiredText(field, text, Fields.MAX_NAME_CHARS);
     List<String> kept = view.snapshots().kept(name);
     List<String> ids =
@@ -189,14 +230,11 @@ public record VmViews(RegistryView view, long nowSeconds) {
               .formatted(field, ApiErrors.quoted(name), ApiErrors.quoted(text)));
     }
     if (ids.size() > 1) {
-      throw ApiErrors.invalid(
-          field,
-          text,
-          "is the text of "
-              + ids.size()
-              + " checkpoints; give an id, such as "
-              + ids.get(0)
-              + " for the newest");
+      warnings.add(
+          WarningReason.CHECKPOINT_AMBIGUOUS.of(
+              "%d checkpoints are named %s; using the newest, %s"
+                  .formatted(ids.size(), ApiErrors.quoted(text), ids.get(0)),
+              Map.of("save_id", ids.get(0))));
     }
     return ids.get(0);
   }

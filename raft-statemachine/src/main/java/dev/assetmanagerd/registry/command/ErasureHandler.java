@@ -76,7 +76,11 @@ final class ErasureHandler {
           "erase",
           "the store is being moved, and would keep copies; finish or abort the move");
     }
-    Outcome outcome = VmHandler.changed(List.of());
+    Outcome replaced = VmHandler.replaced(vms, name, command.getUid());
+    if (replaced != null) {
+      return replaced;
+    }
+    Outcome outcome = VmHandler.about(vms, name, VmHandler.changed(List.of()));
     if (vms.live(name).isPresent()) {
       outcome =
           vmHandler.remove(

@@ -262,7 +262,7 @@ final class OwnerHandler {
       // A host that never returns cannot take its lost saves off the list.
       vms.put(name, old.toBuilder().clearPending());
     }
-    return VmHandler.changed(givenUp(old));
+    return VmHandler.about(vms, name, VmHandler.changed(givenUp(old)));
   }
 
   /** What a VM loses with its owner. */

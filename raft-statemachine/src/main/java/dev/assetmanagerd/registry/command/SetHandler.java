@@ -106,6 +106,13 @@ final class SetHandler {
       if (command.hasSnapshot()) {
         new VmHeads(sql, time).add(id, command);
       }
+      if (command.hasHead()) {
+        outcome =
+            VmHandler.about(
+                new VmRows(sql, time),
+                command.getSnapshot().getVm(),
+                outcome.toBuilder().addAllWarnings(command.getHead().getWarningsList()).build());
+      }
     }
     if (time.has(Feature.SET_STATUS)) {
       command.getFilesList().forEach(file -> assets.healWith(file, time));

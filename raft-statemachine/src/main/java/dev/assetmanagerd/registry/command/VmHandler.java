@@ -68,6 +68,29 @@ final class VmHandler {
     return Outcomes.rejected(Rule.RULE_VM_NOT_FOUND, "name", VmText.unknown(name));
   }
 
+  /** Rejects a command that was meant for another VM of this name; null if it was not. */
+  static @Nullable Outcome replaced(VmRows vms, String name, String uid) {
+    return uid.isEmpty() || uid.equals(VmRows.uid(name, vms.get(name)))
+        ? null
+        : Outcomes.rejected(Rule.RULE_VM_REPLACED, "uid", VmText.replaced(name));
+  }
+
+  /** Adds what a replay needs to describe the VM after another one has taken its name. */
+  static Outcome about(VmRows vms, String name, Outcome outcome) {
+    if (!Feature.VM_IDENTITY.isIn(vms.formatLevel())) {
+      return outcome;
+    }
+    VmRecord vm = vms.get(name);
+    return outcome.toBuilder()
+        .setVm(
+            VmRecord.newBuilder()
+                .setFirstNumber(vm.getFirstNumber())
+                .setCreatedAt(vm.getCreatedAt())
+                .setOptions(vm.getOptions())
+                .setOrigin(vm.getOrigin()))
+        .build();
+  }
+
   /** Why a new VM cannot have this name; null if it can. */
   static @Nullable Outcome taken(VmRows vms, String name) {
     if (name.isEmpty()) {
@@ -99,17 +122,24 @@ final class VmHandler {
     } else {
       vms.put(name, vm);
     }
-    return changed(
-        vm.getManaged()
-            ? List.of()
-            : List.of(
-                "the next \"set publish\" of this VM replaces its labels, keep and ttl; \"vm prepare\" ends that"));
+    return about(
+        vms,
+        name,
+        changed(
+            vm.getManaged()
+                ? List.of()
+                : List.of(
+                    "the next \"set publish\" of this VM replaces its labels, keep and ttl; \"vm prepare\" ends that")));
   }
 
   static @Nullable Outcome refusal(VmRows vms, String name, EditVm edit) {
     Optional<VmRecord> vm = vms.live(name);
     if (vm.isEmpty()) {
       return unknown(name);
+    }
+    Outcome replaced = replaced(vms, name, edit.getUid());
+    if (replaced != null) {
+      return replaced;
     }
     if (edit.hasHost()
         && vm.get().hasOwner()
@@ -131,6 +161,7 @@ final class VmHandler {
     edit.getRemoveLabelsList().forEach(options::removeLabels);
     return options
         .putAllLabels(edit.getLabelsMap())
+        .putAllRequires(edit.getRequiresMap())
         .setKeep(edit.hasKeep() ? edit.getKeep() : options.getKeep())
         .setTtlSeconds(edit.hasTtlSeconds() ? edit.getTtlSeconds() : options.getTtlSeconds())
         .setMonitor(edit.hasMonitor() ? edit.getMonitor() : options.getMonitor());
@@ -160,13 +191,17 @@ final class VmHandler {
     if (vm.isEmpty()) {
       return unknown(name);
     }
+    Outcome replaced = replaced(vms, name, command.getUid());
+    if (replaced != null) {
+      return replaced;
+    }
     Optional<String> busy = VmRows.busy(name, vm.get());
     if (busy.isPresent() && !command.getForce()) {
       return Outcomes.rejected(
           Rule.RULE_VM_STATE, "name", busy.get() + ". \"vm delete --force\" deletes it as it is");
     }
     vms.delete(name);
-    return changed(OwnerHandler.givenUp(vm.get()));
+    return about(vms, name, changed(OwnerHandler.givenUp(vm.get())));
   }
 
   /** The head must come back. Older saves may be purged already. */
@@ -221,7 +256,7 @@ final class VmHandler {
       }
     }
     vms.renew(name, VmRows.undeleted(vm));
-    return changed(warnings);
+    return about(vms, name, changed(warnings));
   }
 
   private Outcome importVm(ImportVm command, EntryTime time) {
@@ -248,6 +283,6 @@ final class VmHandler {
       VmHeads.append(vms, vm, id, snapshot.toBuilder().setVm(name).build());
     }
     vms.renew(name, vm);
-    return changed(List.of());
+    return about(vms, name, changed(List.of()));
   }
 }

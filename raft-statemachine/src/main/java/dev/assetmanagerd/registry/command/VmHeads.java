@@ -52,7 +52,7 @@ record VmHeads(Sql sql, EntryTime time) {
   void add(String id, RegisterSet command) {
     VmRows vms = new VmRows(sql, time);
     SnapshotRows snapshots = vms.snapshots();
-    SnapshotRecord snapshot = command.getSnapshot();
+    SnapshotRecord snapshot = withImage(snapshots, command);
     String name = snapshot.getVm();
     List<String> replaced = snapshots.replacedBy(command);
     if (name.isEmpty() || !time.has(Feature.VMS)) {
@@ -73,6 +73,19 @@ record VmHeads(Sql sql, EntryTime time) {
             .toList();
     append(vms, vm.clearPending().addAllPending(others), id, snapshot);
     vms.renew(name, vm);
+  }
+
+  /** An owner's save has the image of the head that it follows. */
+  private SnapshotRecord withImage(SnapshotRows snapshots, RegisterSet command) {
+    SnapshotRecord.Builder snapshot =
+        command.getSnapshot().toBuilder().setImage(command.getHead().getImage());
+    if (command.getClaim() != 0 && time.has(Feature.VM_IDENTITY)) {
+      snapshots
+          .newest(snapshot.getVm())
+          .flatMap(snapshots::find)
+          .ifPresent(head -> snapshot.setImage(head.getImage()));
+    }
+    return snapshot.build();
   }
 
   static void append(VmRows vms, VmRecord.Builder vm, String id, SnapshotRecord snapshot) {

@@ -85,7 +85,11 @@ public enum Feature {
   /** A recovery record also describes some replaced saves. */
   REPLACED_SAVES(10),
   /** A repeated erasure also covers a later revision of its VM, if all its saves are older. */
-  ERASURE_OF_OLDER_SAVES(10);
+  ERASURE_OF_OLDER_SAVES(10),
+  /**
+   * Commands and outcomes identify their VM, saves name their image, and requirements can change.
+   */
+  VM_IDENTITY(10);
 
   private final int level;
 

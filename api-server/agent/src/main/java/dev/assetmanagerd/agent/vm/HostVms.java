@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.vm;
 
-import com.google.common.util.concurrent.Striped;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
@@ -10,7 +9,6 @@ import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
@@ -21,15 +19,13 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.model.OwnershipTokens;
-import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException;
-import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
@@ -45,10 +41,8 @@ import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
@@ -58,7 +52,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.locks.Lock;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -76,11 +69,12 @@ public final class HostVms {
   private final VmPlacement.Shared host;
   private final Snapshots snapshots;
   private final Ownership ownership;
-  private final VmReports reports;
+
   private final ReportSchedule schedule;
   private final VmWaits waits;
   private final Runs runs;
-  private final Striped<Lock> targets = Striped.lazyWeakLock(1 << 20);
+  private final VmPrepares prepares;
+  private final VmSaves saves;
 
   public HostVms(
       AgentSettings settings,
@@ -105,7 +99,7 @@ public final class HostVms {
             journal,
             new ClusterRegistry(snapshots.cluster(), assets.cluster().offline()),
             new SecureRandom());
-    this.reports =
+    VmReports reports =
         new VmReports(
             ownership, claims, journal, snapshots.uploads()::refusal, environment.clock());
     this.schedule =
@@ -120,6 +114,8 @@ public final class HostVms {
             ownership,
             new AnsweredCalls(settings.directory().resolve("calls"), disk, environment.clock()),
             environment.bootId());
+    this.prepares = new VmPrepares(host, runs, waits, schedule);
+    this.saves = new VmSaves(host, snapshots, ownership, waits, schedule);
     claims.all().stream()
         .filter(Ownership::isHeld)
         .forEach(claim -> host.directories().recover(claim.getDirectory()));
@@ -147,6 +143,20 @@ public final class HostVms {
         .findAny();
   }
 
+  /** Answers a node that is about to fork a VM. It does not wait for a save that is in progress. */
+  public AcceptedSave acceptedSave(String name) {
+    AcceptedSave.Builder answer = AcceptedSave.newBuilder();
+    host.claims()
+        .find(name)
+        .flatMap(ownership::pendingSave)
+        .ifPresent(
+            save ->
+                answer
+                    .setSaveId(save.getSet().getId())
+                    .setSaveNumber(save.getSet().getSaveNumber()));
+    return answer.build();
+  }
+
   /** Checks in the background the claims that a node has doubted. */
   public void confirmClaims(List<String> names) {
     names.forEach(schedule::checkSoon);
@@ -167,115 +177,12 @@ public final class HostVms {
     return response;
   }
 
-  public PrepareVmResponse prepare(PrepareVmRequest request) throws IOException {
-    VmPlacement placement = new VmPlacement(host, request);
-    String name = request.getName();
-    waits.awaitPublished(name);
-    Lock target = targets.get(Path.of(request.getTargetPath()));
-    target.lock();
-    try {
-      AnsweredCall answer =
-          runs.start(
-              CallScope.current(),
-              name,
-              request,
-              () -> {
-                String token =
-                    Ownership.tokenOf(
-                        ownership.prepare(name, request.getTargetPath(), placement::place));
-
-                return AnsweredCall.newBuilder()
-                    .setOwnershipToken(token)
-                    .setPrepared(placement.response().toBuilder().setOwnershipToken(token))
-                    .build();
-              });
-      if (placement.hasNewClaim()) {
-        reports.claimed(name);
-      } else {
-        schedule.sendSoon(name);
-      }
-      return answer.getPrepared();
-    } catch (IOException | RuntimeException e) {
-      schedule.sendNow(name); // gives a new claim back
-      throw e instanceof PlacementException refusal
-          ? VmDirectory.refused("target_path", refusal)
-          : explained(e);
-    } finally {
-      target.unlock();
-    }
-  }
-
-  private static RuntimeException explained(Exception e) {
-    return e instanceof IOException failure
-        ? ApiErrors.unavailable(
-            "this agent cannot use the VM's files: " + FileText.describe(failure))
-        : ApiErrors.of(e);
+  public PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
+    return prepares.prepare(request, received);
   }
 
   public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
-    String name = Fields.id("name", request.getName());
-    Publication entry = ownership.with(name, found -> accept(request, found, received));
-    var unused = snapshots.uploads().outcome(entry).thenRun(() -> schedule.sendSoon(name));
-    SaveVmResponse.Builder response =
-        SaveVmResponse.newBuilder()
-            .setSaveId(entry.getToken())
-            .setOwnershipToken(OwnershipTokens.ofRun(entry.getSet().getClaim(), entry.getRun()));
-    Warnings.add(response, Warnings.of(entry.getResponse()));
-    if (request.getRelease()) {
-      schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
-    } else {
-      schedule.sendSoon(name);
-    }
-    return response.build();
-  }
-
-  private Publication accept(SaveVmRequest request, Optional<Claim> found, Metadata received)
-      throws IOException {
-    Claim claim;
-    try {
-      claim = requireOwner(request, found);
-    } catch (StatusRuntimeException e) {
-      host.directories().noteRefused(request);
-      return snapshots
-          .publisher()
-          .repeated(request)
-          .orElseThrow(() -> found.isEmpty() ? notOwner(request.getName()) : e);
-    }
-    try {
-      return snapshots.publisher().save(request, claim, received);
-    } catch (StatusRuntimeException e) {
-      if (ErrorReason.of(e) == ErrorReason.CLAIM_REJECTED) {
-        schedule.checkSoon(claim.getName());
-        ownership.dispute(claim);
-      }
-      throw e;
-    } finally {
-      host.claims().flush(claim.getName());
-    }
-  }
-
-  private Claim requireOwner(SaveVmRequest request, Optional<Claim> found) throws IOException {
-    String name = request.getName();
-    Claim claim =
-        found
-            .filter(Ownership::isHeld)
-            .orElseThrow(() -> OwnerErrors.notOwner(name, "this host has released it"));
-    Runs.requireRun(
-        claim, request.getDirectory(), VmRequests.ownershipToken(request.getOwnershipToken()));
-    ownership.requireOwn(claim);
-    return claim.getDisputed() ? ownership.verify(claim).orElseThrow(() -> notOwner(name)) : claim;
-  }
-
-  /** Asks the cluster who owns a VM for which this host has no claim. */
-  private StatusRuntimeException notOwner(String name) {
-    if (snapshots.cluster().nodes().outage().isPresent()) {
-      return OwnerErrors.notOwner(name, "this host does not own it");
-    }
-    Vm vm = waits.get(name).getVm();
-    return OwnerErrors.notOwner(
-        name,
-        vm.hasOwner() ? "its owner is " + VmText.owner(vm.getOwner()) : "it has no owner",
-        vm.getOwner());
+    return saves.save(request, received);
   }
 
   public VmResponse await(AwaitVmRequest request) throws IOException {

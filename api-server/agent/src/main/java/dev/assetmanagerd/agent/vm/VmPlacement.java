@@ -19,20 +19,26 @@ import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.FileRole;
+import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.model.ErrorInfos;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** Places the files of one PrepareVm, once this host has the claim. For one thread. */
@@ -48,6 +54,9 @@ final class VmPlacement {
       this(preparation, assets, directories, claims, new UnansweredPrepares(directories));
     }
   }
+
+  /** The value of a HOST_UNFIT that says that only the memory does not fit. */
+  static final String BOOTABLE = "bootable";
 
   private final Shared host;
   private final PrepareVmRequest request;
@@ -97,14 +106,22 @@ final class VmPlacement {
             .filter(text -> !text.isEmpty())
             .findFirst()
             .orElse(grant.vm().map(vm -> vm.getHead().getMonitor()).orElse("")));
-    if (request.getDisksCount() > 0) {
-      chooseDisks(source.resolve(scope, List.of(id)).get(0));
+    UnansweredPrepares.Key key;
+    PrepareAssetsResponse placed;
+    try {
+      if (request.getDisksCount() > 0) {
+        chooseDisks(source.resolve(scope, List.of(id)).get(0));
+      }
+      new SettingsMerge(host.preparation(), source, request, prepare.getMonitor())
+          .settings(id, repeated)
+          .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
+      key = new UnansweredPrepares.Key(scope.callerName(), scope.prepare(), prepare.build(), id);
+      placed = placeFiles(key, source, repeated);
+    } catch (StatusRuntimeException e) {
+      throw ErrorReason.of(e) == ErrorReason.HOST_UNFIT && !repeated
+          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0))
+          : e;
     }
-    new SettingsMerge(host.preparation(), source, request, prepare.getMonitor())
-        .settings(id, repeated)
-        .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
-    var key = new UnansweredPrepares.Key(scope.callerName(), scope.prepare(), prepare.build(), id);
-    PrepareAssetsResponse placed = placeFiles(key, source, repeated);
     DirectoryRecord record =
         host.directories()
             .find(request.getTargetPath())
@@ -135,6 +152,25 @@ final class VmPlacement {
     warnings.addAll(Warnings.of(placed));
     Warnings.add(response, warnings);
     return record;
+  }
+
+  private StatusRuntimeException withBootAdvice(
+      StatusRuntimeException unfit, AssetSource.Found save) {
+    Variant variant = save.content().manifest().getVariants(0);
+    SnapshotNote note = save.snapshot().getNote();
+    Set<String> unmet =
+        host.preparation().host().withMonitor(prepare.getMonitor()).differences(variant).keySet();
+    if (FileRole.monitorFiles(variant, note).isEmpty()
+        || !HostFacts.OF_MEMORY.containsAll(unmet)
+        || !Collections.disjoint(unmet, note.getUses().getImageRequiresList())) {
+      return unfit;
+    }
+    String text =
+        unfit.getStatus().getDescription()
+            + ". To boot the VM from its disks and keep this save as a checkpoint, set boot_if_unfit (--boot-if-unfit)";
+    return ErrorInfos.with(
+        unfit.getStatus().withDescription(text).asRuntimeException(unfit.getTrailers()),
+        Map.of(BOOTABLE, "true"));
   }
 
   private PrepareAssetsResponse placeFiles(

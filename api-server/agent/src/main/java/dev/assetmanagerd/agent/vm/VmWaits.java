@@ -49,7 +49,8 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
       reports.sendWhenIdle(name);
     }
     return Warnings.add(
-            confirmed(get(name)).toBuilder(), leftover.map(VmWaits::leftBehind).stream().toList())
+            confirmed(get(name), token).toBuilder(),
+            leftover.map(VmWaits::leftBehind).stream().toList())
         .build();
   }
 
@@ -73,7 +74,7 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
                     && OwnershipTokens.permits(token, entry.getSet().getClaim(), 0));
   }
 
-  private VmResponse confirmed(VmResponse response) throws IOException {
+  private VmResponse confirmed(VmResponse response, String token) throws IOException {
     Vm vm = response.getVm();
     Optional<Claim> claim = claim(vm.getName());
     if (vm.getHead().getDamaged()) {
@@ -82,6 +83,13 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
               "name: the store has lost bytes of the save "
                   + ApiErrors.quoted(vm.getHead().getId())),
           Map.of("save_id", vm.getHead().getId()));
+    }
+    if (!token.isEmpty()
+        && !OwnershipTokens.areOfOneClaim(token, vm.getOwnershipToken())
+        && claim
+            .filter(own -> Ownership.isHeld(own) && OwnershipTokens.permits(token, own.getId(), 0))
+            .isEmpty()) {
+      return response; // the caller's run has ended, and a later owner does not concern it
     }
     if (vm.getOwner().getReleasing() && claim.filter(Ownership::isHeld).isEmpty()) {
       throw ErrorReason.VM_RELEASING.addTo(

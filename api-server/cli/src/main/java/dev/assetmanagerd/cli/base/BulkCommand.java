@@ -90,7 +90,7 @@ public abstract class BulkCommand extends ChangeCommand {
           throw e;
         }
         out().flush();
-        err().println(errorLine(client, e) + " [" + Table.shown(name.apply(item)) + "]");
+        report(errorLine(client, e) + " [" + Table.shown(name.apply(item)) + "]", e);
         boolean overQuota = e.code() == Status.Code.RESOURCE_EXHAUSTED && !e.outcomeUnknown();
         if (!OF_ONE_ASSET.contains(ExitCodes.of(e)) && !overQuota) {
           exitCode = ExitCodes.of(e);

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.base;
 
+import com.google.gson.Gson;
+import com.google.gson.JsonObject;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
@@ -15,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -76,17 +79,17 @@ public abstract class RemoteCommand extends PrintingCommand {
         return run(client);
       } catch (CallFailedException e) {
         out().flush();
-        err().println(errorLine(client, e));
+        report(errorLine(client, e), e);
         return ExitCodes.of(e);
       }
     } catch (CallFailedException e) {
-      err().println(errorLine(e));
+      report(errorLine(e), e);
       return ExitCodes.of(e);
     } catch (StatusRuntimeException e) { // of a check that the command shares with the nodes
       CallFailedException failure =
           new CallFailedException(
               e.getStatus().getCode(), Table.shown(String.valueOf(e.getStatus().getDescription())));
-      err().println(errorLine(failure));
+      report(errorLine(failure), failure);
       return ExitCodes.of(failure);
     } catch (BadFileException e) {
       err().println("error: data_loss: " + e.getMessage());
@@ -97,6 +100,21 @@ public abstract class RemoteCommand extends PrintingCommand {
     } finally {
       out().flush();
       offline.warning().ifPresent(err()::println);
+    }
+  }
+
+  /**
+   * Prints an error. Its JSON also goes to standard error, where no script takes it for a result.
+   */
+  final void report(String line, CallFailedException failure) {
+    err().println(line);
+    if (output() == Output.json && spec.qualifiedName().matches(".* (vm .*|prepare)")) {
+      JsonObject json = new JsonObject();
+      json.addProperty("code", failure.code().name().toLowerCase(Locale.ROOT));
+      json.addProperty("reason", failure.info().getReason());
+      json.addProperty("message", failure.getMessage());
+      json.add("metadata", new Gson().toJsonTree(new TreeMap<>(failure.info().getMetadataMap())));
+      err().println(json);
     }
   }
 

@@ -51,10 +51,7 @@ record AgentWait(NodeClient client, Optional<Duration> timeout, PrintWriter err)
                   < PAUSE.multipliedBy(4).toMillis()
               || idle.elapsed().compareTo(timeout.orElse(PATIENCE)) > 0) {
             throw new CallFailedException(
-                e.code(),
-                e.reason(),
-                unknown,
-                reason + "; --timeout lets this command wait longer");
+                e.code(), e.info(), unknown, reason + "; --timeout lets this command wait longer");
           }
           if (said.add(reason)) {
             err.println("waiting: " + reason);
@@ -81,7 +78,7 @@ record AgentWait(NodeClient client, Optional<Duration> timeout, PrintWriter err)
       throw isTemporary(e)
           ? new CallFailedException(
               e.code(),
-              e.reason(),
+              e.info(),
               /* outcomeUnknown= */ true,
               e.getMessage() + "; ask again with \"vm wait " + name + '"')
           : e;

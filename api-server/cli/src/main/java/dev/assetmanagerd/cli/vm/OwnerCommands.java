@@ -8,6 +8,7 @@ import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.set.FileOptions;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
@@ -67,6 +68,12 @@ final class OwnerCommands {
             "Replaces the VM's saved variables, mounts, user and command with the ones you give, instead of merging them.")
     private boolean replaceSettings;
 
+    @Option(
+        names = "--boot-if-unfit",
+        description =
+            "Boots the VM from its disks if its saved memory needs another VMM or CPU. The paused save is kept as a checkpoint.")
+    private boolean bootIfUnfit;
+
     @Mixin private OwnerOption owner = new OwnerOption();
     @Mixin private DiskOptions disks = new DiskOptions();
     @Mixin private SettingsOptions settings = new SettingsOptions();
@@ -85,6 +92,7 @@ final class OwnerCommands {
               .setTargetPath(absolute(target))
               .setMonitor(monitor)
               .setReplaceSettings(replaceSettings)
+              .setBootIfUnfit(bootIfUnfit)
               .addAllDisks(disks.all());
       settings.settings().ifPresent(request::setSettings);
       Function<Channel, PrepareVmResponse> call =
@@ -190,10 +198,11 @@ final class OwnerCommands {
                       + "; waiting until the save is durable");
           err().flush();
         }
-        warn(
+        VmResponse durable =
             new AgentWait(client, givenTimeout(), err())
-                .untilDurable(name, response.getOwnershipToken())
-                .getWarningsList());
+                .untilDurable(name, response.getOwnershipToken());
+        warn(durable.getWarningsList());
+        response = Warnings.add(response.toBuilder(), Warnings.of(durable)).build();
       }
       Table table = new Table("SAVE", "STATE");
       table.add(response.getSaveId(), noWait ? "uploading" : "durable");

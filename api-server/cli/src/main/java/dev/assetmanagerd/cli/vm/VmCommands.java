@@ -5,6 +5,7 @@ import dev.assetmanagerd.cli.base.AssetNames;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.set.RequireOption;
 import dev.assetmanagerd.cli.set.SnapshotCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -106,9 +107,26 @@ public final class VmCommands {
         description = "The name of a checkpoint, or the id of a save as shown by \"vm get\".")
     private String checkpoint = "";
 
+    @Option(
+        names = "--no-undo",
+        description =
+            "Does not keep the latest save as a checkpoint. It expires like any other save.")
+    private boolean noUndo;
+
+    @Option(
+        names = "--uid",
+        paramLabel = "UID",
+        description = "Fails unless the VM has this uid, as shown by \"vm get\".")
+    private String uid = "";
+
     @Override
     protected int run(NodeClient client) {
-      var request = RestoreVmRequest.newBuilder().setName(name).setCheckpoint(checkpoint);
+      var request =
+          RestoreVmRequest.newBuilder()
+              .setName(name)
+              .setCheckpoint(checkpoint)
+              .setNoUndo(noUndo)
+              .setUid(uid);
       return changeAndPrint(client, VmServiceGrpc.getRestoreVmMethod(), request.build());
     }
   }
@@ -117,7 +135,7 @@ public final class VmCommands {
       name = "update",
       description = {
         "Changes a VM's options, image or disk sizes. Anything you leave out stays as it is.",
-        "With --image or --grow, the VM must have no owner, and will boot instead of resuming. Its latest save is kept as a checkpoint."
+        "With --image, --grow or --discard-memory, the VM must have no owner, and will boot instead of resuming. Its latest save is kept as a checkpoint. --require also needs a VM without an owner."
       })
   static final class UpdateCommand extends VmCommand {
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
@@ -153,12 +171,25 @@ public final class VmCommands {
         description = "Enlarges a disk to this size. May be given several times.")
     private List<DiskOptions.Sized> grown = new ArrayList<>();
 
+    @Mixin private RequireOption requires = new RequireOption();
+
+    @Option(names = "--discard-memory", description = "Makes a paused VM boot from its disks.")
+    private boolean discardMemory;
+
+    @Option(
+        names = "--uid",
+        paramLabel = "UID",
+        description = "Fails unless the VM has this uid, as shown by \"vm get\".")
+    private String uid = "";
+
     @Override
     protected int run(NodeClient client) {
       var request =
           UpdateVmRequest.newBuilder()
               .putAllLabels(Values.Label.map(options.labels))
               .addAllRemoveLabels(removedLabels)
+              .putAllRequires(requires.all())
+              .setDiscardMemory(discardMemory)
               .addAllRemoveCheckpoints(removedCheckpoints);
       Optional.ofNullable(options.keep).ifPresent(request::setKeep);
       Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
@@ -181,7 +212,7 @@ public final class VmCommands {
       require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
       require(!request.getAllFields().isEmpty(), "give an option that says what to change");
       return changeAndPrint(
-          client, VmServiceGrpc.getUpdateVmMethod(), request.setName(name).build());
+          client, VmServiceGrpc.getUpdateVmMethod(), request.setName(name).setUid(uid).build());
     }
 
     @Override

@@ -61,6 +61,12 @@ final class VmDeleteCommand extends BulkCommand {
       })
   private boolean erase;
 
+  @Option(
+      names = "--uid",
+      paramLabel = "UID",
+      description = "Fails unless the VM has this uid, as shown by \"vm get\".")
+  private String uid = "";
+
   private boolean hasRows;
 
   @Override
@@ -76,9 +82,12 @@ final class VmDeleteCommand extends BulkCommand {
   @Override
   protected int run(NodeClient client) throws IOException {
     require(names.isEmpty() != labels.isEmpty(), "give either names or --label");
+    require(
+        uid.isEmpty() || (names.size() == 1 && !dryRun),
+        "--uid: needs exactly one name, and no --dry-run");
     List<String> named = names.stream().distinct().toList();
     if (!named.isEmpty() && !dryRun) {
-      return forEach(client, named, name -> name, name -> delete(client, name));
+      return forEach(client, named, name -> name, name -> delete(client, name, uid));
     }
     List<Vm> chosen =
         named.isEmpty()
@@ -144,7 +153,7 @@ final class VmDeleteCommand extends BulkCommand {
     if (!find(client, chosen.getName()).getUid().equals(chosen.getUid())) {
       throw new CallFailedException(Status.Code.ABORTED, "another VM has taken this name");
     }
-    delete(client, chosen.getName());
+    delete(client, chosen.getName(), chosen.getUid());
   }
 
   private void awaitErasure(NodeClient client, String name) {
@@ -176,9 +185,14 @@ final class VmDeleteCommand extends BulkCommand {
     }
   }
 
-  private void delete(NodeClient client, String name) {
+  private void delete(NodeClient client, String name, String expectedUid) {
     var request =
-        DeleteVmRequest.newBuilder().setName(name).setForce(force).setErase(erase).build();
+        DeleteVmRequest.newBuilder()
+            .setName(name)
+            .setForce(force)
+            .setErase(erase)
+            .setUid(expectedUid)
+            .build();
     var response = changeOnce(client, NodeClient.unary(VmServiceGrpc.getDeleteVmMethod(), request));
     warn(response.getWarningsList());
     if (erase) {

@@ -65,6 +65,7 @@ final class VmTables {
     VmOptions options = vm.getOptions();
     Table table = new Table("FIELD", "VALUE");
     table.add("name", vm.getName());
+    table.add("uid", vm.getUid());
     table.add("state", vm.getState());
     table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
     if (!vm.getOwnershipToken().isEmpty()) {
@@ -73,6 +74,8 @@ final class VmTables {
     table.add("host", vm.getHost());
     table.add("created", Table.time(vm.getCreatedAt()));
     table.add("origin", vm.getOrigin());
+    table.add("image", vm.getHead().getImage());
+    table.add("shared", Table.labels(vm.getSharedFilesMap()));
     table.add("labels", Table.labels(options.getLabelsMap()));
     table.add("keep", options.getKeep());
     table.add(

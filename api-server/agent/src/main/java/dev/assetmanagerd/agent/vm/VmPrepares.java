@@ -1,0 +1,130 @@
+package dev.assetmanagerd.agent.vm;
+
+import com.google.common.util.concurrent.Striped;
+import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.v1.AnsweredCall;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.call.Answers;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.UpdateVmRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.locks.Lock;
+
+/** Answers PrepareVm. Thread-safe; blocks. */
+final class VmPrepares {
+  private final VmPlacement.Shared host;
+  private final Runs runs;
+  private final Ownership ownership;
+  private final VmWaits waits;
+  private final ReportSchedule schedule;
+  private final Striped<Lock> targets = Striped.lazyWeakLock(1 << 20);
+
+  VmPrepares(VmPlacement.Shared host, Runs runs, VmWaits waits, ReportSchedule schedule) {
+    this.host = host;
+    this.runs = runs;
+    this.ownership = runs.ownership();
+    this.waits = waits;
+    this.schedule = schedule;
+  }
+
+  PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
+    try {
+      return attempt(request, List.of());
+    } catch (StatusRuntimeException e) {
+      if (!request.getBootIfUnfit() || !ErrorInfos.of(e).containsMetadata(VmPlacement.BOOTABLE)) {
+        throw e;
+      }
+      return attempt(request, discardMemory(request.getName(), received));
+    }
+  }
+
+  /** Gives the VM a head without memory, which the cluster does only for a free VM. */
+  private List<Warning> discardMemory(String name, Metadata received) throws IOException {
+    String uid =
+        waits.get(name).getVm().getUid(); // fails in an outage, before anything is released
+    ownership.with(
+        name,
+        found -> {
+          if (found.isPresent()
+              && host.directories().current(found.get().getDirectory()).isEmpty()) {
+            ownership.release(found.get());
+          }
+          return found;
+        });
+    schedule.reports().watch(name);
+    waits.awaitSaved(name);
+    schedule.reports().sendWhenIdle(name);
+    Answers.checkAwaited();
+    var method = VmServiceGrpc.getUpdateVmMethod();
+    var update =
+        UpdateVmRequest.newBuilder().setName(name).setUid(uid).setDiscardMemory(true).build();
+    return Warnings.of(
+        Cluster.await(
+                waits
+                    .snapshots()
+                    .cluster()
+                    .call(method, update, Cluster.passedOn(method, received)))
+            .message());
+  }
+
+  private PrepareVmResponse attempt(PrepareVmRequest request, List<Warning> warnings)
+      throws IOException {
+    VmPlacement placement = new VmPlacement(host, request);
+    String name = request.getName();
+    waits.awaitPublished(name);
+    Lock target = targets.get(Path.of(request.getTargetPath()));
+    target.lock();
+    try {
+      AnsweredCall answer =
+          runs.start(
+              CallScope.current(),
+              name,
+              request,
+              () -> {
+                String token =
+                    Ownership.tokenOf(
+                        ownership.prepare(name, request.getTargetPath(), placement::place));
+
+                return AnsweredCall.newBuilder()
+                    .setOwnershipToken(token)
+                    .setPrepared(
+                        Warnings.add(placement.response().toBuilder(), warnings)
+                            .setOwnershipToken(token))
+                    .build();
+              });
+      if (placement.hasNewClaim()) {
+        schedule.reports().claimed(name);
+      } else {
+        schedule.sendSoon(name);
+      }
+      return answer.getPrepared();
+    } catch (IOException | RuntimeException e) {
+      schedule.sendNow(name); // gives a new claim back
+      throw e instanceof PlacementException refusal
+          ? VmDirectory.refused("target_path", refusal)
+          : explained(e);
+    } finally {
+      target.unlock();
+    }
+  }
+
+  private static RuntimeException explained(Exception e) {
+    return e instanceof IOException failure
+        ? ApiErrors.unavailable(
+            "this agent cannot use the VM's files: " + FileText.describe(failure))
+        : ApiErrors.of(e);
+  }
+}
