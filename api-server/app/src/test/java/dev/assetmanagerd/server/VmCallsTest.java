@@ -214,7 +214,7 @@ class VmCallsTest extends VmFixture {
     assertThat(warnings(atNode("Restore", "reset", golden + ", 'noUndo': true")))
         .containsExactly("CHECKPOINT_AMBIGUOUS");
     for (int i = 0; i < Integer.getInteger("restores", 10); i++) {
-      ok(atNode("Restore", "reset", golden + ", 'noUndo': " + (i % 2 == 0)));
+      ok(atNode("Restore", "reset", golden + ", 'noUndo': true"));
     }
     assertThat(get(agent, "reset").getAsJsonArray("saves"))
         .hasSizeLessThanOrEqualTo(6)

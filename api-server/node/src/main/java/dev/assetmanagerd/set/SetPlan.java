@@ -13,6 +13,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.manifest.Manifests;
@@ -146,7 +147,7 @@ record SetPlan(
 
   private static void require(RegistryView view, Feature needed, String what) {
     if (!view.has(needed)) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.UPGRADE_NEEDED.error(
           "%s need format level %d, and the cluster is at level %d; run `cluster upgrade`"
               .formatted(what, needed.level(), view.formatLevel()));
     }

@@ -48,6 +48,7 @@ import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.transfer.SetBlobs;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
+import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -95,6 +96,11 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   public void addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
     try (SetDraft draft = SetDraft.begin(node, scope, set, true).reserve()) {
       draft.publishAs(head);
+    } catch (StatusRuntimeException e) {
+      // This caller uploads nothing, so it cannot send the lost bytes again.
+      throw ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE
+          ? ErrorReason.ASSET_UNUSABLE.addTo(e)
+          : e;
     }
   }
 

@@ -118,11 +118,8 @@ public record HeadPlans(VmViews vms, SignaturePolicy policy) {
     List<Warning> warnings = new ArrayList<>();
     Source source =
         source("checkpoint", vms.checkpoint("checkpoint", name, request.getCheckpoint(), warnings));
-    boolean nothingToUndo =
-        !source.note().getCheckpoint().isEmpty()
-            && isCopy(vms.view().snapshots().newest(name).orElseThrow(), source);
-    return replacing(
-        name, source, request.getNoUndo() || nothingToUndo ? "" : "restore", edit, warnings);
+
+    return replacing(name, source, request.getNoUndo() ? "" : "restore", edit, warnings);
   }
 
   /** Whether an earlier restore or update has made this unnamed save of the same files. */
