@@ -27,7 +27,7 @@ final class DisasterGuideTest {
       """
       PATH=$PWD:$PATH
       trap 'jobs -pr | xargs -r kill' EXIT
-      mkdir -p /etc/assetmanagerd /var/lib/assetmanagerd /mnt/backups /mnt/vm-assets image
+      mkdir -p /etc/assetmanagerd /var/lib/assetmanagerd /mnt/vm-assets image
       printf 'UNKEY_ASSETMANAGERD_%s\\n' CLUSTER_ID=dev TLS_MODE=disabled {,RAFT_}ADDRESS=127.0.0.1 SHUTDOWN_DELAY=0s \\
         CLUSTER_PEERS=n1=127.0.0.1:8084/127.0.0.1:8083 {BUILDERD,OTEL,OTEL_PROMETHEUS}_ENABLED=false \\
         DATA_DIR=/var/lib/assetmanagerd LOCAL_STORAGE_PATH=$PWD/.dev/blobs CACHE_DIR=$PWD/cache \\
@@ -45,7 +45,7 @@ final class DisasterGuideTest {
       systemctl enable
       echo data > image/disk
       assetmanagerd set upload image --id image
-      assetmanagerd backup create --to /mnt/backups/newest.tar.gz
+      until ls .dev/blobs/.notes/backups/*.tar.gz 2>/dev/null; do sleep 1; done
       assetmanagerd vm create demo --from image
       """;
 

@@ -124,10 +124,10 @@ final class VmRecoveryTest {
     cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", replica.name()));
     cluster.nodes().forEach(cluster::start);
     cluster.awaitReady();
-    String host = startAgent();
     assertThat(Cli.run(cluster.nodes(), "vm", "recover", "--release").output())
         .containsPattern("running +recovered")
         .doesNotContain("young");
+    String host = startAgent();
 
     bucket.copyTo(replica, key -> key.contains(".notes/"));
     assertThat(Cli.run(cluster.nodes(), "vm", "recover", "--release").output())
@@ -227,13 +227,24 @@ final class VmRecoveryTest {
     }
     cluster.nodes().forEach(cluster::start);
     cluster.awaitReady();
-    String host = startAgent();
+    String host = launchAgent();
     await()
         .atMost(Duration.ofMinutes(1))
         .untilAsserted(() -> assertThat(Cli.ok(cluster.nodes(), "vm list")).contains("vm recover"));
-    assertThat(
-            Cli.run(host, "vm", "prepare", "w0-0", "--target", newDirectory().toString()).output())
-        .contains("vm recover");
+    await()
+        .atMost(Duration.ofMinutes(2))
+        .untilAsserted(
+            () ->
+                assertThat(
+                        Cli.run(
+                                host,
+                                "vm",
+                                "prepare",
+                                "w0-0",
+                                "--target",
+                                newDirectory().toString())
+                            .output())
+                    .contains("vm recover"));
     assertThat(Cli.run(cluster.nodes(), "gc", "sweep", "--min-age", "1s").output())
         .contains("vm recover");
     assertThat(Cli.ok(cluster.nodes(), "vm recover --dry-run")).contains("nothing was changed");
@@ -241,6 +252,7 @@ final class VmRecoveryTest {
     Cli.ok(cluster.nodes(), "vm recover --release --force");
 
     Cli.ok(cluster.nodes(), "gc sweep --min-age 1s");
+    awaitContact(host);
     for (var vm : possible.entrySet()) {
       Path directory = newDirectory();
       Ran prepared = Cli.run(host, "vm", "prepare", vm.getKey(), "--target", directory.toString());
@@ -255,13 +267,21 @@ final class VmRecoveryTest {
   }
 
   private String startAgent() throws IOException {
+    String address = launchAgent();
+    awaitContact(address);
+    return address;
+  }
+
+  private static void awaitContact(String agent) {
+    await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> Cli.ok(agent, "vm list"));
+  }
+
+  private String launchAgent() throws IOException {
     AgentProcess agent =
         AgentProcess.unsupervised(
             cluster, cluster.blobDirectory().resolveSibling("host-" + agents.size()));
     agents.add(agent);
-    String address = agent.uri().getAuthority();
-    await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> Cli.ok(address, "asset list"));
-    return address;
+    return agent.uri().getAuthority();
   }
 
   private Path newDirectory() {

@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import java.util.List;
 
 /**
  * SHA-256 of the data that must be equal on all replicas.
@@ -53,6 +54,13 @@ final class StateHash {
         hash.add(sql, table);
       }
     }
+    return hash.finish();
+  }
+
+  /** Hashes only the rows that these tables select. */
+  static String ofRows(Sql sql, List<Table> tables) {
+    StateHash hash = new StateHash(() -> {});
+    tables.forEach(table -> hash.add(sql, table));
     return hash.finish();
   }
 

@@ -70,7 +70,10 @@ final class AgentStatus {
     assets.secrets.clusterConfines(response.getConfinesVms());
     Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
     assets.leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
-    assets.catalog.setLeased(leased);
+    // A cluster that waits for its restore answers only reports, and knows no leases.
+    if (assets.cluster.nodes().outage().isEmpty()) {
+      assets.catalog.setLeased(leased);
+    }
     assets.cluster.bucket().setOffered(response.getSignsRequests());
     assets.cluster.nodes().setAcceptsLayers(response.getAcceptsLayers());
     if (policyVersion != response.getPolicyVersion()) {

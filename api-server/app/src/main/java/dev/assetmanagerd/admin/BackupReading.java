@@ -11,7 +11,6 @@ import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.backup.BackupFiles;
 import dev.assetmanagerd.cli.base.BadFileException;
-import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
@@ -75,7 +74,7 @@ final class BackupReading {
   }
 
   private static InputStream openAnywhere(String location) throws IOException {
-    return BackupLocation.isLocation(location)
+    return Backups.isUrl(location)
         ? Backups.open(configured(), location)
         : Files.newInputStream(Path.of(location));
   }

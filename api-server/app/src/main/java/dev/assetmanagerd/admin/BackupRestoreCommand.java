@@ -5,7 +5,6 @@ import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.backup.BadBackupException;
 import dev.assetmanagerd.backup.BlobCheck;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
@@ -45,7 +44,8 @@ final class BackupRestoreCommand implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "FILE|URL",
-      description = "The backup: a file, or an s3:// or file:// URL.")
+      description =
+          "The backup: a file, an s3:// or file:// URL, or store://newest for the latest one in the blob store.")
   private String location = "";
 
   @Option(
@@ -78,7 +78,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
   public Integer call() {
     try {
       NodeConfig config = configuration();
-      if (!BackupLocation.isLocation(location) && Files.notExists(Path.of(location))) {
+      if (!Backups.isUrl(location) && Files.notExists(Path.of(location))) {
         throw new Refusal(
             ExitCodes.INTERNAL,
             location + ": there is no such file; \"backup list -o wide\" shows where backups are");

@@ -7,12 +7,15 @@ import dev.assetmanagerd.config.JoinAs;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.recovery.NoteFiles;
+import dev.assetmanagerd.recovery.StoredBackup;
 import dev.assetmanagerd.setup.BlobStores;
 import dev.assetmanagerd.setup.DataDirectoryLock;
 import dev.assetmanagerd.setup.NodeRebuild;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.setup.OpenedStore;
+import dev.assetmanagerd.setup.OwnStore;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -117,27 +120,37 @@ final class NodeCommand implements Runnable {
       name = "check-store",
       mixinStandardHelpOptions = true,
       description = {
-        "Checks that this node's store does not already belong to a cluster.",
+        "Checks that this node's store does not already belong to a cluster, and lists the backups in it.",
         "The exit code is 5 if a cluster has marked the store as its own."
       })
-  int checkStore() {
-    try (OpenedStore store =
-        BlobStores.openForReading(NodeConfig.read(ProcessEnvironment.variables()))) {
-      NoteFiles notes = new NoteFiles(store.blobs().files());
-      Optional<String> marker = notes.owner();
-      out()
-          .println(
-              marker.isPresent()
-                  ? "the store belongs to " + marker.get()
-                  : "no cluster has marked the store");
-      out().flush();
-      return marker.isPresent() ? ExitCodes.CONFLICT : ExitCodes.OK;
+  int checkStore(
+      @Option(
+              names = "--own",
+              description =
+                  "Checks instead that the store is that of this node's cluster, and exits with 5 if not. The node may be running.")
+          boolean own) {
+    try {
+      return checkStore(NodeConfig.read(ProcessEnvironment.variables()), own)
+          ? ExitCodes.OK
+          : ExitCodes.CONFLICT;
     } catch (ConfigurationException e) {
       e.problems().forEach(problem -> err().println("assetmanagerd: " + problem));
       return ExitCodes.USAGE;
     } catch (StartException | IOException e) {
       err().println("assetmanagerd: the store cannot be read: " + e.getMessage());
       return ExitCodes.INTERNAL;
+    }
+  }
+
+  private boolean checkStore(NodeConfig config, boolean own) throws IOException, StartException {
+    try (OpenedStore store = BlobStores.openForReading(config)) {
+      StoreFiles files = store.blobs().files();
+      Optional<String> owner = new NoteFiles(files).owner().map("the store belongs to "::concat);
+      Optional<String> objection = own ? OwnStore.mismatch(config) : owner;
+      out().println(objection.or(() -> owner).orElse("no cluster has marked the store"));
+      StoredBackup.list(files).forEach(backup -> out().println("backup: " + backup.url()));
+      out().flush();
+      return objection.isEmpty();
     }
   }
 

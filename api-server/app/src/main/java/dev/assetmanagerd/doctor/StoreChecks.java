@@ -5,6 +5,8 @@ import dev.assetmanagerd.cli.base.Finding.Result;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.setup.BlobStores;
+import dev.assetmanagerd.setup.OwnStore;
+import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.storage.blob.StoreTrial;
 import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.nfs.Mount;
@@ -36,11 +38,30 @@ final class StoreChecks {
   private StoreChecks() {}
 
   static Finding store(NodeConfig config) throws IOException {
+    Finding access = access(config);
+    if (access.result() == Result.problem) {
+      return access;
+    }
+    String advice = "until then, the node is not ready and leaves the store alone";
+    try {
+      return OwnStore.mismatch(config)
+          .map(why -> Finding.problem(STORE, why, advice))
+          .orElse(access);
+    } catch (StartException e) {
+      return Finding.problem(
+          STORE, String.valueOf(e.getMessage()), "check the store's mount and path");
+    } catch (IOException e) {
+      return Finding.warning(
+          STORE, access.found(), "its identity was not checked: " + e.getMessage());
+    }
+  }
+
+  private static Finding access(NodeConfig config) throws IOException {
     return config.storage().kind() == StorageKind.S3 ? bucket(config) : directory(config);
   }
 
   static Finding nextStore(NodeConfig next) throws IOException {
-    Finding store = store(next);
+    Finding store = access(next);
     return new Finding(NEXT_STORE, store.result(), store.found(), store.advice());
   }
 

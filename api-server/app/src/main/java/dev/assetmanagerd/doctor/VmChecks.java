@@ -15,6 +15,7 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
+import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.NodeSecurity;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.NodeTls;
@@ -35,6 +36,9 @@ final class VmChecks {
   private VmChecks() {}
 
   static Finding backups(NodeConfig config) {
+    if (Backups.areInStore(config)) {
+      return Finding.ok("backups", "in the blob store, after changes to images or channels");
+    }
     return config.values().find(BackupOptions.BACKUP_LOCATION).isEmpty()
             || config.backups().interval().isZero()
         ? Finding.warning(

@@ -94,6 +94,16 @@ abstract class DrillFixture extends VmFixture {
     startNode();
   }
 
+  /** Restarts the node with the target of its next move. */
+  void moveNextTo(Path target) throws Exception {
+    String store =
+        "UNKEY_ASSETMANAGERD_STORAGE_BACKEND=local\nUNKEY_ASSETMANAGERD_LOCAL_STORAGE_PATH="
+            + target;
+    options.put(
+        "NEXT_STORE_FILE", Files.writeString(nothing().resolve("next.env"), store).toString());
+    restartWith(Map.of());
+  }
+
   void createVms(String... vms) {
     Stream.of(vms).forEach(vm -> node.run("vm", "create", vm, "--from=base.set"));
   }

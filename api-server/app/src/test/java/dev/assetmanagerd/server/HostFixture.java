@@ -71,7 +71,8 @@ abstract class HostFixture {
     return "rule test\n  label name=" + name + "\n  key key.pub\n";
   }
 
-  void startNode() throws Exception {
+  /** Starts the node without waiting until it is ready. */
+  void launchNode() throws Exception {
     Map<String, String> environment = node.environment();
     Map.of(
             "CLUSTER_PEERS",
@@ -85,6 +86,10 @@ abstract class HostFixture {
         .forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
     nodeOptions().forEach((name, value) -> environment.put("UNKEY_ASSETMANAGERD_" + name, value));
     server = NodeServer.start(NodeConfig.read(environment));
+  }
+
+  void startNode() throws Exception {
+    launchNode();
     server.firstReady().get(60, TimeUnit.SECONDS);
     soon(
         () ->

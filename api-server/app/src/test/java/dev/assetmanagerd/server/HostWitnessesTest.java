@@ -24,6 +24,7 @@ class HostWitnessesTest extends DrillFixture {
     restartWith(Map.of(REGISTRY, nothing(), STORE, store));
     reconnect();
     recover("");
+    soon(() -> assertThat(host.metric("assetmanager_agent_connected")).isOne());
     assertThat(state("web").getOwner().getDirectory()).isEqualTo(vm(host, "one").toString());
     pause(host, "one", "1");
     save(host, "web", PAUSED + RELEASE);
@@ -70,7 +71,7 @@ class HostWitnessesTest extends DrillFixture {
     restartWith(Map.of(REGISTRY, nothing(), STORE, copyOf(STORE)));
     host.failPoints = FailPoints.off();
     reconnect();
-    assertThat(call(host, "Await", "web", "").body()).contains("vm recover");
+    assertThat(call(host, "Await", "web", "").statusCode()).isEqualTo(503);
     recover("");
     soon(() -> ok(call(host, "Await", "web", "")));
     pause(host, "one", "3");

@@ -77,9 +77,11 @@ class LeavingHostTest extends VmFixture {
     }
 
     assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
-        .hasMessageContaining("the store lacks bytes");
+        .hasMessageContaining("lacks this cluster's marker and blobs");
     assertThatThrownBy(() -> node.run("store", "repair", "--wait=15s"))
         .hasMessageContainingAll("the hosts have refilled", "no host has sent");
+    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
+        .hasMessageContaining("the store lacks bytes");
     upload("lonely-again", lonely);
     soon(
         () -> {

@@ -21,6 +21,7 @@ import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.LocalCopies;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -41,6 +42,7 @@ import dev.assetmanagerd.raft.PeerLink;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
+import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
@@ -298,6 +300,8 @@ class OnRaftTest {
                   ServiceFixture.config(Map.of()).storage().assets(),
                   raft,
                   blobs,
+                  new StoreIdentity(
+                      new RegistryAccess(raft, Duration.ofSeconds(30), executor), blobs, List::of),
                   LocalCopies.none(),
                   new TransferSettings(
                       blobs.parts(),

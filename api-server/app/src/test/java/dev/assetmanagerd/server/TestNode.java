@@ -60,6 +60,8 @@ public final class TestNode {
     environment.put(PREFIX + "CACHE_DIR", directory.resolve("cache").toString());
     environment.put(PREFIX + "PREPARE_ROOTS", directory.resolve("jails").toString());
     environment.put(PREFIX + "OTEL_ENABLED", "false");
+    // Tests copy the store, and count its files and requests.
+    environment.put(PREFIX + "BACKUP_IN_STORE", "false");
     environment.put(PREFIX + "OTEL_PROMETHEUS_PORT", Integer.toString(metricsPort));
     return environment;
   }

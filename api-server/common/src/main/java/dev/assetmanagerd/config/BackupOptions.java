@@ -11,7 +11,7 @@ public final class BackupOptions {
           .help(
               "Where the leader stores backups: `file:///dir`, a directory that all nodes share,"
                   + " or `s3://bucket/prefix`, accessed with the S3 options. The blobs must be"
-                  + " somewhere else. Not set: no backups.");
+                  + " somewhere else. Not set: see BACKUP_IN_STORE.");
 
   public static final Option<Duration> BACKUP_INTERVAL =
       ALL.add("BACKUP_INTERVAL", OptionTypes.WHOLE_SECONDS, "24h")
@@ -22,6 +22,10 @@ public final class BackupOptions {
   public static final Option<Integer> BACKUP_KEEP =
       ALL.add("BACKUP_KEEP", OptionTypes.integer(1, 500), "7")
           .help("How many backups are kept; the oldest are deleted first.");
+
+  public static final Option<Boolean> BACKUP_IN_STORE =
+      ALL.add("BACKUP_IN_STORE", OptionTypes.BOOL, "true")
+          .help("Without BACKUP_LOCATION, keeps the last five backups in the blob store.");
 
   private BackupOptions() {}
 

@@ -97,6 +97,10 @@ final class BackupCopy {
     }
   }
 
+  <T> T inspect(Function<RegistryView, T> query) {
+    return RegistryDatabase.inspect(registry, query);
+  }
+
   BackupManifest manifest() {
     return manifest;
   }

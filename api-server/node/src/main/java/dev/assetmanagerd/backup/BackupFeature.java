@@ -5,6 +5,8 @@ import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.recovery.AwaitedRestore;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.telemetry.Meters;
@@ -14,6 +16,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Backups: their service, and the leader's jobs that make them and forget old ones. */
 public final class BackupFeature {
@@ -27,6 +30,7 @@ public final class BackupFeature {
    * Starts the feature. A stop interrupts a running backup, and the next leader drops it.
    *
    * @param place where the cluster stores backups; empty if none is configured
+   * @param inStore opens the place in the blob store; empty if no backups are kept there
    * @param copier writes a consistent copy of this node's registry
    * @param blobs the cluster's blob store
    * @throws IOException if files of an earlier process cannot be removed
@@ -35,8 +39,11 @@ public final class BackupFeature {
       NodeContext node,
       BackupOptions options,
       Optional<BackupPlace> place,
+      Optional<Supplier<BackupPlace>> inStore,
       Function<Path, LogPosition> copier,
-      BlobStore blobs)
+      BlobStore blobs,
+      StoreOwnership ownership,
+      AwaitedRestore restore)
       throws IOException {
     place.ifPresent(node::closeAtStop);
     BackupWork.clear(options.work());
@@ -45,10 +52,13 @@ public final class BackupFeature {
     BackupMaker maker =
         new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
     BackupRetention retention = new BackupRetention(options.keep(), place, registry, maker, meters);
+    Optional<StoreBackups> defaults =
+        inStore.map(places -> new StoreBackups(node, ownership, blobs, places, maker));
+    defaults.ifPresent(StoreBackups::start);
     meters.gauge(
         "assetmanager_backup_last_success_timestamp_seconds",
         "When the cluster's last verified backup was completed; 0 before the first",
-        retention::lastSuccessSeconds);
+        () -> defaults.map(StoreBackups::upToDateSeconds).orElseGet(retention::lastSuccessSeconds));
     meters.gauge(
         "assetmanager_backup_place_hanging",
         "Calls into the backup directory that exceed their time limit",
@@ -63,17 +73,24 @@ public final class BackupFeature {
 
     Schedule checks = Schedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
     if (place.isPresent() && !options.interval().isZero()) {
+      var scheduled =
+          new ScheduledBackups(
+              options.interval(),
+              place.get(),
+              registry,
+              maker,
+              retention,
+              node.clock(),
+              System::nanoTime);
       node.leaderJob("backup-maker", checks)
           .interruptAtClose()
           .start(
-              new ScheduledBackups(
-                  options.interval(),
-                  place.get(),
-                  registry,
-                  maker,
-                  retention,
-                  node.clock(),
-                  System::nanoTime));
+              term -> {
+                // An empty registry must not become the newest backup of the lost cluster.
+                if (restore.notice().isEmpty()) {
+                  scheduled.run(term);
+                }
+              });
     }
     node.leaderJob("backup-retention", checks)
         .interruptAtClose()

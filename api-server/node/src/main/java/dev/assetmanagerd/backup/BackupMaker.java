@@ -3,9 +3,11 @@ package dev.assetmanagerd.backup;
 import com.google.common.util.concurrent.AtomicDouble;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
+import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.storage.blob.Hashing;
@@ -22,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
 import java.security.MessageDigest;
+import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.OptionalLong;
@@ -46,6 +49,7 @@ final class BackupMaker {
   /** How long to wait for a snapshot, which copies the registry, too. */
   private static final Duration COPY_TIMEOUT = Duration.ofSeconds(60);
 
+  private static final String COPY = "copy";
   private static final Duration COPY_PAUSE = Duration.ofMillis(100);
 
   private final BackupOptions options;
@@ -119,9 +123,40 @@ final class BackupMaker {
    *     dropped it then
    */
   Backup makeIn(BackupPlace place, long term) {
+    return measured(() -> makeAndVerify(place, term));
+  }
+
+  /**
+   * Makes and verifies a backup that the registry does not list, and that therefore retains no
+   * blobs.
+   *
+   * @param naming returns the file's name for the copy of the registry
+   */
+  void makeUnlisted(BackupPlace place, Function<RegistryView, String> naming) {
+    var unused = measured(() -> writeUnlisted(place, naming));
+  }
+
+  private Backup writeUnlisted(BackupPlace place, Function<RegistryView, String> naming)
+      throws IOException {
+    Backup.Builder backup =
+        Backup.newBuilder().setId(new Ulids(new SecureRandom()).next(clock.millis()));
+    try (BackupWork work = BackupWork.in(options.work())) {
+      BackupCopy copy = copy(backup.build(), work.part(COPY));
+      backup.setLocation(place.location(copy.inspect(naming)));
+      try {
+        CompleteBackup made = writeAndVerify(place, backup.build(), copy, work);
+        return backup.setSizeBytes(made.getSizeBytes()).setLogIndex(made.getLogIndex()).build();
+      } catch (BadBackupException e) {
+        place.delete(backup.getLocation());
+        throw e;
+      }
+    }
+  }
+
+  private Backup measured(Job job) {
     long started = nanoClock.getAsLong();
     try {
-      Backup made = exclusively(making, () -> make(place, term));
+      Backup made = exclusively(making, () -> make(job));
       durations.accept(nanoClock.getAsLong() - started);
       lastSize.set((double) made.getSizeBytes());
       log.info(
@@ -152,7 +187,7 @@ final class BackupMaker {
             () -> {
               Backup begun = registry.begin("", keep, OptionalLong.empty());
               try (BackupWork work = BackupWork.in(options.work())) {
-                receiver.receive(begun, copy(begun, work.part("copy")));
+                receiver.receive(begun, copy(begun, work.part(COPY)));
               } catch (IOException | RuntimeException e) {
                 boolean unusedToo = givenUp(begun, e);
                 throw e;
@@ -204,10 +239,10 @@ final class BackupMaker {
     }
   }
 
-  private Backup make(BackupPlace place, long term) throws IOException {
+  private Backup make(Job job) throws IOException {
     makingSince = OptionalLong.of(nanoClock.getAsLong());
     try {
-      return makeAndVerify(place, term);
+      return job.run();
     } finally {
       makingSince = OptionalLong.empty();
     }
@@ -219,17 +254,7 @@ final class BackupMaker {
         registry.begin(
             place.location(options.fileName("{id}")), Duration.ZERO, OptionalLong.of(term));
     try (BackupWork work = BackupWork.in(options.work())) {
-      CompleteBackup made = write(place, begun, work);
-      Backup expected =
-          begun.toBuilder().setSha256(made.getSha256()).setSizeBytes(made.getSizeBytes()).build();
-      BackupManifest found = verify(place, expected, work.part("restored")).manifest();
-      if (!found.stateHash().equals(made.getStateHash())) {
-        throw new BadBackupException(
-            "the new backup failed verification: its registry has the unexpected state"
-                + " hash "
-                + found.stateHash());
-      }
-      return registry.complete(made);
+      return registry.complete(writeAndVerify(place, begun, copy(begun, work.part(COPY)), work));
     } catch (IOException | RuntimeException e) {
       if (givenUp(begun, e)) {
         deleteFile(place, begun, e);
@@ -238,19 +263,25 @@ final class BackupMaker {
     }
   }
 
-  private CompleteBackup write(BackupPlace place, Backup begun, BackupWork work)
-      throws IOException {
-    Path directory = work.part("copy");
-    BackupCopy copy = copy(begun, directory);
+  private CompleteBackup writeAndVerify(
+      BackupPlace place, Backup begun, BackupCopy copy, BackupWork work) throws IOException {
     Path file = work.directory().resolve(options.fileName(begun.getId()));
     BackupCopy.Written written;
     try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file), 256 << 10)) {
       written = copy.write(out);
     }
-    DurableFiles.deleteRecursively(directory); // makes room for reading the backup back
+    // This frees space for reading the backup back.
+    DurableFiles.deleteRecursively(work.directory().resolve(COPY));
     keep(place, file, begun, written);
     Files.delete(file);
     BackupManifest manifest = copy.manifest();
+    Backup expected = begun.toBuilder().setSha256(written.sha256()).build();
+    BackupManifest found = verify(place, expected, work.part("restored")).manifest();
+    if (!found.stateHash().equals(manifest.stateHash())) {
+      throw new BadBackupException(
+          "the new backup failed verification: its registry has the unexpected state hash "
+              + found.stateHash());
+    }
     return CompleteBackup.newBuilder()
         .setBackupId(begun.getId())
         .setLogTerm(manifest.position().term())

@@ -1,11 +1,14 @@
 package dev.assetmanagerd.move;
 
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.registry.table.StoreRows;
 import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StoreFiles;
 import dev.assetmanagerd.storage.file.FileModes;
@@ -18,17 +21,61 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Passes each call to the store that the cluster uses at that moment. Thread-safe. */
+/**
+ * Passes each call to the store that the cluster uses at that moment. All features reach the store
+ * through this class, so this is where a wrong store is refused. Thread-safe.
+ */
 public final class CurrentStore implements BlobStore, BlobParts {
   private final Stores stores;
   private volatile @Nullable StoreMover mover;
+  private volatile Optional<StoreIdentity> identity = Optional.empty();
 
   public CurrentStore(Stores stores) {
     this.stores = stores;
+  }
+
+  /** Checks the store's identity from now on. Call it before any feature starts. */
+  public StoreIdentity guard(NodeContext node, Supplier<List<String>> workingMembers) {
+    var check = new StoreIdentity(node.registry(), new CurrentStore(stores), workingMembers);
+    identity = Optional.of(check);
+    check.watch(node);
+    return check;
+  }
+
+  /** Why this node's store is not the cluster's; empty if it is. Does not block. */
+  public Optional<String> mismatch() {
+    return stores.refusal().or(() -> identity.flatMap(StoreIdentity::mismatch));
+  }
+
+  public boolean isUnchecked() {
+    return identity.map(StoreIdentity::isPending).orElse(true);
+  }
+
+  public Optional<DirectUploads> direct() {
+    return stores
+        .last()
+        .direct()
+        .map(uploads -> new CheckedUploads(uploads, identity.orElseThrow()));
+  }
+
+  private Store forReading() throws IOException {
+    if (identity.isPresent()) {
+      identity.get().requireReadable();
+    }
+    return stores.current();
+  }
+
+  private Store forWriting() throws IOException {
+    if (identity.isPresent()) {
+      identity.get().requireWritable();
+    }
+    return stores.current();
   }
 
   void copyNewBlobsWith(StoreMover mover) {
@@ -67,7 +114,7 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   private Store storeFor(Path staged) throws IOException {
     try {
-      return stores.current();
+      return forWriting();
     } catch (IOException | RuntimeException e) {
       steps().runAction("delete a file", () -> DurableFiles.discard(staged));
       throw e;
@@ -76,7 +123,7 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   @Override
   public ReadableByteChannel openPart(String uploadId, String partId) throws IOException {
-    Store now = stores.current();
+    Store now = forReading();
     try {
       return now.parts().openPart(uploadId, partId);
     } catch (NoSuchFileException e) {
@@ -89,12 +136,12 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   @Override
   public void deleteParts(String uploadId) throws IOException {
-    stores.current().parts().deleteParts(uploadId);
+    forWriting().parts().deleteParts(uploadId);
   }
 
   @Override
   public Stream<BlobParts.Upload> listUploads() throws IOException {
-    return stores.current().parts().listUploads();
+    return forReading().parts().listUploads();
   }
 
   @Override
@@ -109,42 +156,42 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   @Override
   public BlobIndexes indexes() {
-    return stores.last().blobs().indexes();
+    return mismatch().isPresent() ? BlobIndexes.NONE : stores.last().blobs().indexes();
   }
 
   @Override
   public StoreFiles files() throws IOException {
-    return stores.current().blobs().files();
+    return forReading().blobs().files();
   }
 
   @Override
   public Optional<BlobStat> stat(String location) throws IOException {
-    return stores.current().blobs().stat(location);
+    return forReading().blobs().stat(location);
   }
 
   @Override
   public ReadableByteChannel open(String location, long offset) throws IOException {
-    return stores.current().blobs().open(location, offset);
+    return forReading().blobs().open(location, offset);
   }
 
   @Override
   public ReadableByteChannel open(String location, long offset, long length) throws IOException {
-    return stores.current().blobs().open(location, offset, length);
+    return forReading().blobs().open(location, offset, length);
   }
 
   @Override
   public Optional<Path> localFile(String location) throws IOException {
-    return stores.current().blobs().localFile(location);
+    return forReading().blobs().localFile(location);
   }
 
   @Override
   public void dropCached(String location) throws IOException {
-    stores.current().blobs().dropCached(location);
+    forReading().blobs().dropCached(location);
   }
 
   @Override
   public boolean delete(String location) throws IOException {
-    return stores.current().blobs().delete(location);
+    return forWriting().blobs().delete(location);
   }
 
   @Override
@@ -154,22 +201,22 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   @Override
   public boolean setAside(BlobStat wrong) throws IOException {
-    return stores.current().blobs().setAside(wrong);
+    return forWriting().blobs().setAside(wrong);
   }
 
   @Override
   public Stream<BlobStat> list() throws IOException {
-    return stores.current().blobs().list();
+    return forReading().blobs().list();
   }
 
   @Override
   public Instant storeTime() throws IOException {
-    return stores.current().blobs().storeTime();
+    return forReading().blobs().storeTime();
   }
 
   @Override
   public int cleanUp(Duration olderThan) throws IOException {
-    return stores.current().blobs().cleanUp(olderThan);
+    return forWriting().blobs().cleanUp(olderThan);
   }
 
   @Override

@@ -27,7 +27,7 @@ public record Store(
     Optional<DirectUploads> direct,
     Supplier<Optional<String>> hanging) {
   /** The file by which nodes recognise the target of a move, whatever its path or address. */
-  static String marker(String moveId) {
+  public static String marker(String moveId) {
     return "assetmanagerd-store-" + moveId;
   }
 

@@ -94,6 +94,7 @@ final class StoreMover implements LeaderJob {
 
   private boolean runs(String id) {
     return !id.isEmpty()
+        && !handover.hasWrongSource()
         && id.equals(stores.markerInNext())
         && id.equals(registry.readLocal(view -> view.store().state()).getMoveId());
   }

@@ -9,7 +9,6 @@ import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
-import dev.assetmanagerd.storage.blob.DirectUploads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -155,12 +154,16 @@ public final class Stores {
         now.store().backend(), now.refusal().isEmpty() ? now.state().getStoreId() : "refused");
   }
 
-  public Optional<DirectUploads> direct() {
-    return last().direct();
+  public String name() {
+    return last().name();
   }
 
-  public Optional<String> problem() {
-    return Optional.of(choice.refusal()).filter(text -> !text.isEmpty()).or(last().hanging());
+  Optional<String> refusal() {
+    return Optional.of(choice.refusal()).filter(text -> !text.isEmpty());
+  }
+
+  public Optional<String> hanging() {
+    return last().hanging().get();
   }
 
   /** The id of the move whose target is this node's next store; empty if there is none. */

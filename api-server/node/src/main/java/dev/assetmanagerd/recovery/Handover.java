@@ -7,6 +7,7 @@ import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -26,28 +27,47 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
   private static final int ROUNDS = 2;
 
   /**
-   * Throws if the move would leave VMs behind. A cluster that has yet to recover may only move to a
-   * store with records, where it then has to recover.
+   * Throws if the move would leave VMs behind, or lead into another cluster's store. A cluster that
+   * has yet to recover may only follow an earlier move, and then has to recover in the target.
    */
   public void checkBegin() throws IOException {
-    Optional<String> refusal = records.ownership().refusal();
-    if (refusal.isPresent() && Markers.read(target.files()).owner().isEmpty()) {
+    StoreOwnership ownership = records.ownership();
+    Optional<String> refusal = ownership.look();
+    Markers there = Markers.read(target.files());
+    Optional<String> owner = there.owner();
+    if (refusal.isPresent() && (owner.isEmpty() || hasWrongSource())) {
       throw ApiErrors.failedPrecondition(refusal.get());
     }
+    List<String> ours = new ArrayList<>(ownership.markers().names());
+    ours.addAll(ownership.identity().expectedMarkers());
+    // A backup from before markers existed knows none.
+    boolean follows = refusal.isPresent() && (ours.isEmpty() || there.hasAny(ours));
+    if (owner.isPresent() && !ours.contains(owner.get()) && !follows) {
+      throw ApiErrors.failedPrecondition(
+          "NEXT_STORE_FILE: "
+              + targetName
+              + " belongs to "
+              + there.describe(owner.get())
+              + ", which would delete the moved blobs; choose an unused directory or prefix");
+    }
+  }
+
+  /** Whether this node would take all blobs for lost. A restored cluster may lack its old store. */
+  public boolean hasWrongSource() {
+    StoreOwnership ownership = records.ownership();
+    return ownership.identity().mismatch().isPresent()
+        && ownership.recorded().filter(ownership::hasMarker).isPresent();
   }
 
   /** Copies the records. This may find VMs whose blobs the move has yet to copy. */
   public void copyRecords(Executor threads) throws IOException {
+    checkBegin();
     if (records.ownership().look().isPresent()) {
-      checkBegin();
       return;
     }
     records.reconciler().reconcileAll(false);
     Markers there = Markers.read(target.files());
-    if (there.owner().isPresent()
-        && !Markers.read(source.files()).names().contains(there.owner().get())) {
-      return; // it has another owner, so a recovery will follow
-    }
+
     there.delete(Markers.MOVED); // the cluster may be returning to an earlier store
     for (int round = 0; round < ROUNDS; round++) {
       Set<String> present = Set.copyOf(target.files().list(NoteFiles.DIRECTORY));
@@ -56,6 +76,7 @@ public record Handover(VmNotes records, BlobStore source, BlobStore target, Stri
               .filter(
                   file ->
                       !present.contains(file)
+                          && !file.startsWith(StoredBackup.DIRECTORY)
                           && !file.startsWith(Markers.DIRECTORY + Markers.MOVED))
               .map(file -> Threads.submit(threads, () -> copy(file)))
               .toList();

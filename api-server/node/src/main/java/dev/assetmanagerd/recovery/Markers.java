@@ -47,6 +47,10 @@ record Markers(StoreFiles files, List<String> names) {
     return owner().equals(Optional.of(marker));
   }
 
+  boolean hasAny(List<String> markers) {
+    return markers.stream().anyMatch(names::contains);
+  }
+
   List<String> startingWith(String prefix) {
     return names.stream().filter(name -> name.startsWith(prefix)).toList();
   }

@@ -25,6 +25,13 @@ public record RecoveryService(VmRecovery recovery, Check check)
 
   @Override
   public void checkStore(CheckStoreRequest request, StreamObserver<CheckStoreResponse> response) {
-    Answers.answerBlocking(response, () -> check.run(request));
+    Answers.answerBlocking(
+        response,
+        () -> {
+          if (request.getPageToken().isEmpty() && !request.getOnlyDamaged()) {
+            recovery.ownership().adoptIfEmpty(request.getDryRun());
+          }
+          return check.run(request);
+        });
   }
 }

@@ -46,6 +46,7 @@ public final class StoreOwnership {
 
   private final RegistryAccess registry;
   private final BlobStore store;
+  private final StoreIdentity identity;
   private final String clusterId;
   private final String lineage;
 
@@ -56,9 +57,14 @@ public final class StoreOwnership {
   private volatile boolean displaced;
   private volatile @Nullable Reading reading;
 
-  public StoreOwnership(NodeContext node, BlobStore store, String clusterId, String lineage) {
+  /** A marker that this process has recorded, but not yet written. Guarded by this. */
+  private String unwritten = "";
+
+  public StoreOwnership(
+      NodeContext node, BlobStore store, StoreIdentity identity, String clusterId, String lineage) {
     this.registry = node.registry();
     this.store = store;
+    this.identity = identity;
     this.clusterId = clusterId;
     this.lineage = lineage;
     if (recorded().isEmpty()) {
@@ -103,6 +109,7 @@ public final class StoreOwnership {
         reading = state.getRefusal().isEmpty() ? begun : null;
       } else {
         reading = null;
+        identity.check();
       }
     } catch (IOException | RegistryException | StatusRuntimeException e) {
       log.debug("cannot read the marker of the store", e);
@@ -116,7 +123,7 @@ public final class StoreOwnership {
     markers.delete(Markers.TAKEOVER);
   }
 
-  Duration pollInterval() {
+  public Duration pollInterval() {
     return pollInterval;
   }
 
@@ -134,7 +141,16 @@ public final class StoreOwnership {
   }
 
   Markers markers() throws IOException {
-    return Markers.read(store.files());
+    return identity.markers();
+  }
+
+  public StoreIdentity identity() {
+    return identity;
+  }
+
+  /** The number of this cluster among the owners of its store; 0 if it has never owned one. */
+  public int generation() {
+    return recorded().map(StoreOwner::getGeneration).orElse(0);
   }
 
   Optional<StoreOwner> recorded() {
@@ -179,6 +195,7 @@ public final class StoreOwnership {
     Reading last = reading;
     boolean fresh =
         last != null
+            && identity.mismatch().isEmpty()
             && last.age().elapsed().compareTo(maxAge) < 0
             && last.storeId().equals(storeId());
     boolean decided =
@@ -230,7 +247,10 @@ public final class StoreOwnership {
         : "";
   }
 
-  /** Reads the markers, and marks a store that has none. Returns the {@link #refusal}. Blocks. */
+  /**
+   * Reads the markers, and marks the cluster's store if it has none. Returns the {@link #refusal},
+   * or why this node has the wrong store. Blocks.
+   */
   @CanIgnoreReturnValue
   public synchronized Optional<String> look() throws IOException {
     registry.awaitLinearizable();
@@ -240,17 +260,48 @@ public final class StoreOwnership {
     if (!begun.storeId().equals(storeId())) {
       return look();
     }
+    if (!(hasMarker(state) && state.getMarker().equals(unwritten))
+        && identity.check().isPresent()) {
+      reading = null;
+      return markers.owner().isEmpty() && identity.isClusterUnused()
+          ? adopt(state)
+          : identity.mismatch();
+    }
     if (!registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
       ownFinding = foreign(markers);
     } else {
-      state = hasMarker(state) ? state : adoptIfUnused(state, markers);
       if (hasMarker(state)) {
         compare(state, markers);
+      } else if (hasMarker(adoptIfUnused(state, markers))) {
+        return look(); // another node may have been first, with another store
       }
     }
     reading = begun;
     updateHint();
     return refusal();
+  }
+
+  /** For {@code store repair}: adopts this node's store if it is empty. Throws if it is foreign. */
+  synchronized void adoptIfEmpty(boolean dryRun) throws IOException {
+    Optional<String> mismatch = identity.check();
+    if (mismatch.isPresent()) {
+      if (dryRun || markers().owner().isPresent()) {
+        throw ApiErrors.failedPrecondition(mismatch.get());
+      }
+      identity.requireAdoptable();
+      if (registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
+        adopt(recorded().orElse(StoreOwner.getDefaultInstance()));
+      } else {
+        identity.adopted();
+      }
+    }
+  }
+
+  /** The marker is new, so that no node accepts the former store if that comes back. */
+  @CanIgnoreReturnValue
+  private Optional<String> adopt(StoreOwner old) throws IOException {
+    record(old, following(old, Optional.empty()).setKeepsOrphans(old.getKeepsOrphans()), true);
+    return look();
   }
 
   private StoreOwner adoptIfUnused(StoreOwner old, Markers markers) throws IOException {
@@ -269,6 +320,8 @@ public final class StoreOwnership {
             : StoreOwner.newBuilder()
                 .setLineage(lineage)
                 .setGeneration(old.getGeneration())
+                .setFormerMarker(
+                    old.getMarker().isEmpty() ? old.getFormerMarker() : old.getMarker())
                 .setRefusal(why),
         false);
   }
@@ -278,14 +331,16 @@ public final class StoreOwnership {
     Markers markers = found;
     if (markers.owner().isEmpty()
         || (state.getRecovering() && markers.isOwner(state.getFormerMarker()))) {
-      // The store is new, has been emptied, or is being taken over.
+      // The store is new, has lost only its marker, or is being taken over.
       state = record(state, state.toBuilder(), !state.getRecovering());
       markers.put(
           state.getMarker(),
           cluster(),
           "The file with the highest number names the cluster that owns this store. Keep it.");
+      identity.adopted();
       markers = Markers.read(markers.files());
     }
+    unwritten = "";
     if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
       displaced = markers.names().contains(state.getMarker());
       record(state, state.toBuilder().clearRecovering().setRefusal(foreign(markers)), false);
@@ -313,10 +368,11 @@ public final class StoreOwnership {
 
   private StoreOwner.Builder following(StoreOwner old, Optional<String> marker) {
     int generation = 1 + Math.max(old.getGeneration(), marker.map(Markers::generationOf).orElse(0));
+    unwritten = Markers.newMarker(generation);
     return StoreOwner.newBuilder()
         .setLineage(lineage)
         .setGeneration(generation)
-        .setMarker(Markers.newMarker(generation))
+        .setMarker(unwritten)
         .setFormerMarker(marker.orElse(""));
   }
 

@@ -63,6 +63,11 @@ public final class VmRecovery {
     Optional<String> reason = ownership.look();
     RecoverVmsResponse.Builder response =
         RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setReason(reason.orElse(""));
+    boolean wrongStore = ownership.identity().mismatch().isPresent();
+    if (wrongStore && request.getDryRun()) {
+      return response.setPartsDone(NoteFiles.PARTS).build();
+    }
+    ownership.identity().requireAdoptable();
     if (ownership.recorded().isEmpty()) {
       if (reason.isPresent()) {
         throw ApiErrors.failedPrecondition(
@@ -70,7 +75,7 @@ public final class VmRecovery {
       }
       return response.setPartsDone(NoteFiles.PARTS).build();
     }
-    if (reason.isPresent() && !ownership.isRecovering()) {
+    if (reason.isPresent() && (wrongStore || !ownership.isRecovering())) {
       Optional<String> moved = ownership.moved(ownership.markers());
       if (moved.isPresent() && !request.getIgnoreMove()) {
         throw ApiErrors.failedPrecondition(
@@ -80,6 +85,14 @@ public final class VmRecovery {
       if (!wait.isZero()) {
         Await.pauseUninterruptibly(Comparators.min(wait, ANSWER_POLL));
         return response.setWaitingSeconds((int) Math.max(1, wait.toSeconds())).build();
+      }
+      if (ownership.generation() == 0 && request.getPartsDone() == 0) {
+        StoredBackup.newest(ownership.markers().files())
+            .ifPresent(
+                backup ->
+                    response.addWarnings(
+                        "this recovers only VMs; to get images and channels back too, restore the backup "
+                            + backup.url()));
       }
       if (!request.getDryRun()) {
         takeOver(scope);
@@ -93,6 +106,10 @@ public final class VmRecovery {
       repeat(request, response);
     }
     return response.build();
+  }
+
+  StoreOwnership ownership() {
+    return ownership;
   }
 
   private void takeOver(CallScope scope) throws IOException {

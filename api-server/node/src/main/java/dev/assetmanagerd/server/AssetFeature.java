@@ -34,6 +34,7 @@ import dev.assetmanagerd.prepare.RegistryAssets;
 import dev.assetmanagerd.prepare.RegistryContent;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.set.SetService;
@@ -91,6 +92,7 @@ record AssetFeature(
       AssetSettings assets,
       ReplicatedRegistry registry,
       BlobStore blobs,
+      StoreIdentity identity,
       LocalCopies copies,
       TransferSettings transfers,
       Placement placement,
@@ -147,7 +149,8 @@ record AssetFeature(
     VmNotes notes =
         new VmNotes(
             node,
-            new StoreOwnership(node, blobs, config.cluster().clusterId(), in.lineage()),
+            new StoreOwnership(
+                node, blobs, in.identity(), config.cluster().clusterId(), in.lineage()),
             blobs,
             assets::backend);
     notes.start();

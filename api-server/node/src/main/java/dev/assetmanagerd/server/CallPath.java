@@ -51,6 +51,8 @@ final class CallPath {
             new ClusterCheck(
                 resources.config().cluster().clusterId(),
                 resources.config().values().get(LeaseOptions.CONFINE_HOSTS)),
+            // Before an empty registry can tell an agent that its images do not exist.
+            resources.restore(),
             // Before the limits, so that calls that a stopping node refuses do not count.
             gate,
             // Before the forwarding, because nodes are exempt: the leader would not limit the

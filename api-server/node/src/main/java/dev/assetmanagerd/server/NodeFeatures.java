@@ -69,6 +69,7 @@ import dev.assetmanagerd.pull.TagRefresh;
 import dev.assetmanagerd.raft.IndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
@@ -78,7 +79,6 @@ import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.SignaturePolicies;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
-import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
@@ -145,6 +145,8 @@ record NodeFeatures(
     CurrentStore blobs = resources.store();
     AssetSettings assets = config.storage().assets().following(stores::inUse);
     var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
+    StoreIdentity identity = blobs.guard(node, members::othersWithStore);
+    resources.storeHealth().watch(node, members);
     NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
     LocalCopies copies =
         stores.addTo(cache.copies(new PeerBlobs(member.links(), System::nanoTime)));
@@ -165,6 +167,7 @@ record NodeFeatures(
             assets,
             registry,
             blobs,
+            identity,
             copies,
             transferSettings(config, resources),
             resources.placement(),
@@ -178,6 +181,7 @@ record NodeFeatures(
     Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     AgentDirectory agents = forAssets.prefetch().agents();
     StoreOwnership ownership = forAssets.assets().notes().ownership();
+    resources.restore().watch(node, ownership);
     boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);
     RegistryOrders.follow(
         node, ownership, resources.security().access().revoked(), copies.cache(), agents::wake);
@@ -207,7 +211,7 @@ record NodeFeatures(
                 new SlowFetches(node, forAssets.assets().files(), assets.fetchTimeout()),
                 prefetcher::expects)));
     cache.scrub(node, config, assets, blobs, copies);
-    startBackups(node, config, raft, blobs);
+    startBackups(node, resources, raft, ownership);
     ClusterFeature.start(
         node,
         config.cluster().clusterId(),
@@ -295,14 +299,16 @@ record NodeFeatures(
   private static TransferSettings transferSettings(NodeConfig config, NodeResources resources) {
     return new TransferSettings(
         resources.store(),
-        resources.stores()::direct,
+        resources.store()::direct,
         config.storage().uploadTtl(),
         Math.toIntExact(config.storage().uploadPartBytes()),
         new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.garbage().uploadGrace()));
   }
 
   private static void startBackups(
-      NodeContext node, NodeConfig config, RaftNode raft, BlobStore blobs) throws StartException {
+      NodeContext node, NodeResources resources, RaftNode raft, StoreOwnership ownership)
+      throws StartException {
+    NodeConfig config = resources.config();
     BackupOptions options =
         new BackupOptions(
             config.cluster().clusterId(),
@@ -313,7 +319,15 @@ record NodeFeatures(
             config.backups().keep());
 
     try {
-      BackupFeature.start(node, options, Backups.openPlace(config), raft::copyRegistry, blobs);
+      BackupFeature.start(
+          node,
+          options,
+          Backups.openPlace(config),
+          Backups.inStore(config, resources.stores()::name),
+          raft::copyRegistry,
+          resources.store(),
+          ownership,
+          resources.restore());
     } catch (IOException e) {
       throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
     }

@@ -75,7 +75,13 @@ record NodeMember(
     oldData.get().ifPresent(LoggerFactory.getLogger(NodeMember.class)::warn);
     LocalNode local =
         new RaftLocalNode(
-            raft, tracing, () -> health.ready().ok(), oldData, resources.stores(), resources.io());
+            raft,
+            tracing,
+            () -> health.ready().ok(),
+            () -> resources.restore().notice().or(oldData),
+            resources.stores(),
+            resources.storeHealth(),
+            resources.io());
     return new NodeMember(options, raft, links, leadership, applying, health, local);
   }
 
@@ -136,7 +142,9 @@ record NodeMember(
                     "caught-up",
                     raft::caughtUp,
                     "no leader is known, or this node has not caught up since it started"),
-                new HealthCheck("blob-store", resources.probe()::problem),
+                new HealthCheck(
+                    "blob-store",
+                    () -> resources.storeHealth().unreadiness(raft.peers().size() == 1)),
                 WarmUp.start(raft, resources.placement(), resources.io())));
     resources
         .security()

@@ -8,7 +8,9 @@ import dev.assetmanagerd.move.Store;
 import dev.assetmanagerd.move.Stores;
 import dev.assetmanagerd.process.LogLevels;
 import dev.assetmanagerd.process.RecentLog;
+import dev.assetmanagerd.recovery.AwaitedRestore;
 import dev.assetmanagerd.server.health.BlobStoreProbe;
+import dev.assetmanagerd.server.health.StoreHealth;
 import dev.assetmanagerd.setup.BlobStores;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.NodeSecurity;
@@ -50,7 +52,8 @@ record NodeResources(
     RaftTracing raftTracing,
     LogLevels logLevels,
     Placement placement,
-    BlobStoreProbe probe,
+    StoreHealth storeHealth,
+    AwaitedRestore restore,
     Executor io) {
   private static final int IO_THREADS = 64;
 
@@ -72,7 +75,8 @@ record NodeResources(
     copies.start();
     Placement placement = new Placement(config.prepareRoots(), Clock.systemUTC(), copies);
     PrepareRoots.check(placement, NodeCache.placedFrom(config, store), config.prepare());
-    BlobStoreProbe probe = parts.add(new BlobStoreProbe(store, stores::problem, System::nanoTime));
+    BlobStoreProbe probe =
+        parts.add(new BlobStoreProbe(new CurrentStore(stores), stores::hanging, System::nanoTime));
     security.registerMetrics(metrics);
 
     metrics
@@ -94,7 +98,8 @@ record NodeResources(
         new RaftTracing(tracing),
         logLevels,
         placement,
-        probe,
+        new StoreHealth(store, probe),
+        new AwaitedRestore(),
         io);
   }
 

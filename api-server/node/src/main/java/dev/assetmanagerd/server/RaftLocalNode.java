@@ -9,6 +9,7 @@ import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.ClusterName;
 import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.server.health.StoreHealth;
 import dev.assetmanagerd.telemetry.RaftTracing;
 import io.grpc.Deadline;
 import java.time.Duration;
@@ -26,6 +27,7 @@ final class RaftLocalNode implements LocalNode {
   private final BooleanSupplier ready;
   private final Supplier<Optional<String>> notice;
   private final Stores stores;
+  private final StoreHealth storeHealth;
   private final Executor executor;
 
   /**
@@ -40,7 +42,9 @@ final class RaftLocalNode implements LocalNode {
       BooleanSupplier ready,
       Supplier<Optional<String>> notice,
       Stores stores,
+      StoreHealth storeHealth,
       Executor executor) {
+    this.storeHealth = storeHealth;
     this.stores = stores;
     this.notice = notice;
     this.raft = raft;
@@ -112,6 +116,7 @@ final class RaftLocalNode implements LocalNode {
   private NodeStatus statusNow(boolean includeStateHash) {
     NodeStatus.Builder status = raft.status(includeStateHash).toBuilder();
     stores.describe(status);
+    storeHealth.problem().ifPresent(status::setStoreProblem);
     return status.setReady(ready.getAsBoolean()).setNotice(notice.get().orElse("")).build();
   }
 }

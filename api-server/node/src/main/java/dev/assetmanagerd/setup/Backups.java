@@ -1,5 +1,6 @@
 package dev.assetmanagerd.setup;
 
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.backup.BackupPlace;
 import dev.assetmanagerd.backup.BlobCheck;
 import dev.assetmanagerd.backup.DirectoryPlace;
@@ -8,6 +9,8 @@ import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.BackupOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.recovery.StoredBackup;
 import dev.assetmanagerd.storage.bounded.BoundedSteps;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -15,7 +18,9 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -88,6 +93,64 @@ public final class Backups {
                 new S3Place(BlobStores.options(config, where.bucket().orElseThrow(), where.key())));
   }
 
+  /**
+   * Returns what opens the place of the default backups; empty if they are off.
+   *
+   * @param storeName names the store in use, which is the next one after a move
+   */
+  public static Optional<Supplier<BackupPlace>> inStore(
+      NodeConfig config, Supplier<String> storeName) {
+    if (!areInStore(config)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        () -> {
+          NodeConfig store =
+              config
+                  .withNextStore()
+                  .filter(next -> StorageOptions.name(next.values()).equals(storeName.get()))
+                  .orElse(config);
+          return place(store, directoryInStore(store));
+        });
+  }
+
+  public static boolean areInStore(NodeConfig config) {
+    return config.backups().location().isEmpty()
+        && config.values().get(BackupOptions.BACKUP_IN_STORE);
+  }
+
+  private static BackupLocation directoryInStore(NodeConfig config) {
+    NodeConfig.S3 s3 = config.storage().s3();
+    return new BackupLocation(
+        StoredBackup.SCHEME,
+        config.storage().root().map(root -> root.resolve(StoredBackup.DIRECTORY)),
+        s3.bucket(),
+        (s3.prefix().isEmpty() ? "" : s3.prefix() + "/") + StoredBackup.DIRECTORY);
+  }
+
+  /** Whether a backup's location is a URL rather than a path. */
+  public static boolean isUrl(String location) {
+    return BackupLocation.isLocation(location) || location.startsWith(StoredBackup.SCHEME);
+  }
+
+  private static InputStream openInStore(NodeConfig config, String url) throws IOException {
+    List<StoredBackup> all;
+    try (OpenedStore store = BlobStores.openForReading(config)) {
+      all = StoredBackup.list(store.blobs().files());
+    } catch (StartException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    for (StoredBackup backup : Lists.reverse(all)) {
+      if (url.equals(StoredBackup.NEWEST) || url.equals(backup.url())) {
+        BackupPlace place = place(config, directoryInStore(config));
+        return openAndOwn(place, place.location(backup.name()));
+      }
+    }
+    throw new IOException(
+        "%s: the store %s has no such backup; \"node check-store\" lists those that it has"
+            .formatted(url, StorageOptions.name(config.values())));
+  }
+
   /** Checks that the blobs of a backup are in this node's store. The node may be running. */
   public static BlobCheck checkBlobs(NodeConfig config, UnpackedBackup found) throws IOException {
     try (OpenedStore store = BlobStores.openForReading(config)) {
@@ -99,6 +162,9 @@ public final class Backups {
 
   /** Opens a backup by its path or URL. */
   public static InputStream open(NodeConfig config, String location) throws IOException {
+    if (location.startsWith(StoredBackup.SCHEME)) {
+      return openInStore(config, location);
+    }
     if (!BackupLocation.isLocation(location)) {
       return Files.newInputStream(Path.of(location));
     }
@@ -119,6 +185,11 @@ public final class Backups {
         new S3Place(
             BlobStores.options(
                 config, where.bucket().orElseThrow(), where.key().substring(0, slash)));
+    return openAndOwn(place, location);
+  }
+
+  /** Closing the stream closes the place. */
+  private static InputStream openAndOwn(BackupPlace place, String location) throws IOException {
     return new FilterInputStream(place.open(location)) {
       @Override
       public void close() throws IOException {

@@ -20,6 +20,7 @@ import dev.assetmanagerd.build.Builds;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
@@ -29,6 +30,7 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc.LeaseServiceBlockingStub;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.setup.SignaturePolicies;
 import dev.assetmanagerd.setup.StartException;
@@ -247,6 +249,10 @@ public final class ServiceFixture implements AutoCloseable {
                 config.storage().assets(),
                 registry,
                 storeSeenByService.apply(blobs),
+                new StoreIdentity(
+                    new RegistryAccess(registry, Duration.ofSeconds(30), executor),
+                    blobs,
+                    List::of),
                 otherBlobs,
                 transfers.apply(
                     new TransferSettings(

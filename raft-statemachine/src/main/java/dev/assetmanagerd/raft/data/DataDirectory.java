@@ -97,6 +97,11 @@ public final class DataDirectory {
   }
 
   public Path database() {
+    return database(root);
+  }
+
+  /** The registry's file in a data directory. */
+  public static Path database(Path root) {
     return root.resolve("db").resolve("registry.db");
   }
 

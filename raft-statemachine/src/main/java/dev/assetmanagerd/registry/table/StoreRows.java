@@ -121,6 +121,21 @@ public final class StoreRows {
         .orElseThrow();
   }
 
+  /** The locations of the newest available assets in the store. */
+  public List<String> newestLocations(int limit) {
+    return sql.list(
+        "SELECT location FROM assets WHERE status <> 3 AND +status = 2 AND "
+            + STORED
+            + " ORDER BY created_at DESC, id DESC LIMIT ?",
+        row -> row.text(1),
+        limit);
+  }
+
+  /** Some locations of any assets in the store, including damaged and deleted ones. */
+  public List<String> neededLocations(int limit) {
+    return sql.list(NEEDED + " LIMIT ?", row -> row.text(1), limit);
+  }
+
   /** The location and size of the largest blob that a move must copy. Reads all assets. */
   public Optional<Map.Entry<String, Long>> largest() {
     return !exist

@@ -11,10 +11,10 @@ import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetSource;
 import dev.assetmanagerd.host.prepare.PrepareRequests;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
@@ -194,7 +194,7 @@ public record ClusterAssets(
 
   private static void requireChecksum(Asset asset) {
     if (asset.getChecksum().isEmpty()) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNUSABLE.error(
           "asset "
               + asset.getId()
               + ": it has no checksum, so an agent cannot verify its bytes; upload it again");

@@ -55,6 +55,7 @@ final class UpgradeRules {
     List<Finding> all = new ArrayList<>();
     all.add(leader());
     all.add(answering());
+    all.addAll(stores());
     all.add(lag());
     question.without().ifPresent(node -> all.add(majority(node)));
     view.members().value().ifPresent(members -> all.add(membership(members)));
@@ -108,6 +109,19 @@ final class UpgradeRules {
             "members",
             String.join("; ", missing),
             "start the nodes that are down; /readyz?verbose of a node tells why it is not ready");
+  }
+
+  /** A problem even if a majority is left, because the next node would get the same options. */
+  private List<Finding> stores() {
+    return others()
+        .filter(node -> !node.getStoreProblem().isEmpty())
+        .map(
+            node ->
+                Finding.problem(
+                    "store",
+                    node.getNodeId() + ": " + node.getStoreProblem(),
+                    "fix this before you restart another node"))
+        .toList();
   }
 
   private Finding lag() {

@@ -48,6 +48,15 @@ public final class MemberStatuses {
         .thenApply(done -> statuses.stream().map(CompletableFuture::join).toList());
   }
 
+  /** Returns the ids of the other members that can use the cluster's store. Blocks. */
+  public List<String> othersWithStore() {
+    return ask(false).join().stream()
+        .filter(member -> member.getReady() && member.getStoreProblem().isEmpty())
+        .map(NodeStatus::getNodeId)
+        .filter(id -> !id.equals(selfId))
+        .toList();
+  }
+
   private CompletableFuture<NodeStatus> ask(PeerSpec member, boolean includeStateHash) {
     Duration timeout = includeStateHash ? STATE_HASH_TIMEOUT : TIMEOUT;
     CompletableFuture<NodeStatus> status =

@@ -1,0 +1,141 @@
+package dev.assetmanagerd.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.recovery.StoredBackup;
+import dev.assetmanagerd.setup.BlobStores;
+import dev.assetmanagerd.setup.OpenedStore;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The backups that a cluster makes without BACKUP_LOCATION. */
+@Tag("slow")
+class BackupsInTheStoreTest extends DrillFixture {
+  private static final String POLL_INTERVAL = "assetmanagerd.store-poll-millis";
+
+  @Override
+  void launchNode() throws Exception {
+    options.putIfAbsent("BACKUP_IN_STORE", "true");
+    System.setProperty(POLL_INTERVAL, "50");
+    try {
+      super.launchNode();
+    } finally {
+      System.clearProperty(POLL_INTERVAL);
+    }
+  }
+
+  @Test
+  void onlyChangesToImagesAndChannelsCauseABackupAndFiveAreKept() throws Exception {
+    upload("kernel", 100);
+    Path blob = blob(asset("kernel"));
+    List<String> first = settledBackups();
+    createVms("web");
+    run("web", "1");
+    restartWith(Map.of());
+    assertThat(settledBackups()).isNotEmpty().isEqualTo(first);
+
+    List<String> known = first;
+    for (String change :
+        List.of(
+            "asset label kernel tested=true",
+            "channel move app/stable base.set",
+            "asset delete kernel",
+            "asset undelete kernel",
+            "asset delete kernel --now")) {
+      node.run(change.split(" ", -1));
+      List<String> now = settledBackups();
+      assertThat(Iterables.getLast(now)).as(change).isNotIn(known);
+      known = now;
+    }
+
+    assertThat(known).hasSize(5).doesNotContainAnyElementsOf(first);
+    soon(() -> assertThat(blob).doesNotExist());
+    String location = StoredBackup.DIRECTORY + "/" + known.get(0);
+    assertThat(Files.getPosixFilePermissions(live(STORE).resolve(location)))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    Files.createSymbolicLink(live(STORE).resolve("link"), Path.of(location));
+    for (String way : List.of(location, live(STORE).resolve(location).toString(), "link")) {
+      assertThatThrownBy(
+              () -> node.run("asset", "register", way, "--name=x", "--type=disk-image"), way)
+          .hasMessageContaining("location");
+    }
+  }
+
+  @Test
+  void emptyNodeBacksUpNothingAndLeavesAgentsOfflineUntilItIsRecovered() throws Exception {
+    byte[] kernel = upload("kernel", 100);
+    prepare(host, "kernel");
+    createVms("web");
+    String last = Iterables.getLast(settledBackups());
+    Path elsewhere = nothing();
+    options.putAll(Map.of("BACKUP_LOCATION", "file://" + elsewhere, "BACKUP_INTERVAL", "1s"));
+
+    stopNode();
+    DurableFiles.deleteRecursively(live(REGISTRY));
+    startNode();
+
+    soon(() -> assertThat(hosts()).contains(String.valueOf(host.directory.getFileName())));
+    assertThat(node.run("cluster", "status", "-o", "json"))
+        .contains("backup restore store://" + last);
+    assertThat(host.set("OFFLINE_LEASES", "true").start().kernel("kernel")).isEqualTo(kernel);
+    ok(release(host, acquire(host, "kernel", "vm")));
+    Awaitility.await()
+        .during(Duration.ofSeconds(3))
+        .atMost(Duration.ofMinutes(1))
+        .untilAsserted(() -> assertThat(elsewhere).isEmptyDirectory());
+
+    options.clear();
+    restartWith(Map.of());
+    StringWriter warnings = new StringWriter();
+    node.run(warnings, "vm", "recover", "--force");
+
+    assertThat(warnings.toString()).contains("store://" + last);
+    assertThat(settledBackups()).hasSize(2).startsWith(last);
+    newHost();
+    assertThat(resumed("web")).startsWith("boot");
+  }
+
+  @Test
+  void backupsFollowAMove() throws Exception {
+    Path target = nothing();
+    moveNextTo(target);
+
+    node.run("store", "move");
+
+    soon(
+        () ->
+            assertThat(target.resolve(StoredBackup.DIRECTORY))
+                .isDirectoryContaining("glob:**.tar.gz"));
+  }
+
+  /** Waits for a check that began after this call. */
+  private List<String> settledBackups() throws Exception {
+    for (int i = 0; i < 2; i++) {
+      String before = lastCheck();
+      Awaitility.await().atMost(Duration.ofMinutes(3)).until(() -> !lastCheck().equals(before));
+    }
+    try (OpenedStore store = BlobStores.openForReading(node.config())) {
+      return StoredBackup.list(store.blobs().files()).stream().map(StoredBackup::name).toList();
+    }
+  }
+
+  private String lastCheck() throws Exception {
+    return node.get(node.metricsPort, "/metrics")
+        .body()
+        .lines()
+        .filter(line -> line.startsWith("assetmanager_backup_last_success"))
+        .findAny()
+        .orElseThrow();
+  }
+}

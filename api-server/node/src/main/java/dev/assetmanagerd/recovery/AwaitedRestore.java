@@ -1,0 +1,97 @@
+package dev.assetmanagerd.recovery;
+
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.build.DefaultKernel;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.RegistryException;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Notices that a new cluster runs on the store of a lost one. Its registry would tell agents that
+ * their images do not exist, so it refuses their calls as unavailable, and they keep answering
+ * offline. Their reports still pass, because a recovery needs to know which VMs run. Thread-safe.
+ */
+public final class AwaitedRestore implements ServerInterceptor {
+  private static final Logger log = LoggerFactory.getLogger(AwaitedRestore.class);
+  private static final Duration INTERVAL = Duration.ofSeconds(2);
+  private static final String REPORT = AgentServiceGrpc.getReportMethod().getFullMethodName();
+
+  private volatile BooleanSupplier onForeignStore = () -> false;
+  private volatile Optional<String> advice = Optional.empty();
+
+  /** Call it before the node listens. */
+  public void watch(NodeContext node, StoreOwnership ownership) {
+    onForeignStore = () -> ownership.mayRefuse() && ownership.generation() == 0;
+    Runnable update = () -> update(node.registry(), ownership);
+    update.run();
+    Threads.repeat(node.threads(Threads.timer("awaited-restore")), INTERVAL, INTERVAL, update);
+    // Only the leader logs it, because a node that joins a cluster is empty at first, too.
+    node.leaderJob("restore-notice", Schedule.every(Duration.ofMinutes(1)))
+        .start(term -> notice().ifPresent(text -> log.error("{}", text)));
+  }
+
+  private void update(RegistryAccess registry, StoreOwnership ownership) {
+    try {
+      if (advice.isEmpty() && onForeignStore.getAsBoolean()) {
+        Optional<StoredBackup> backup = StoredBackup.newest(ownership.markers().files());
+        // Earlier releases wrote no such backups, and let a cluster serve images without a
+        // recovery.
+        if (backup.isPresent() || registry.<Boolean>readLocal(AwaitedRestore::isEmpty)) {
+          advice =
+              Optional.of(
+                  "this cluster is new, but its store holds the data of another. If that cluster is lost, stop all nodes, empty their DATA_DIR, and run \"assetmanagerd backup restore "
+                      + backup.map(StoredBackup::url).orElse("FILE")
+                      + "\" on each. To continue with only its VMs, run \"assetmanagerd vm recover\" against a node");
+        }
+      }
+    } catch (IOException | RegistryException e) {
+      log.debug("cannot look for backups in the store", e);
+    }
+  }
+
+  private static boolean isEmpty(RegistryView view) {
+    return view.counts().assets() == view.asset(DefaultKernel.ASSET_ID).stream().count();
+  }
+
+  /** What the operator has to do; empty unless the cluster waits for a restore or a recovery. */
+  public Optional<String> notice() {
+    try {
+      return advice.filter(text -> onForeignStore.getAsBoolean());
+    } catch (RegistryException e) {
+      return advice; // the registry is being replaced, and the status must still answer
+    }
+  }
+
+  @Override
+  public <Q, S> ServerCall.Listener<Q> interceptCall(
+      ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
+    Optional<String> refusal =
+        headers.containsKey(CallHeaders.CLUSTER)
+                && !call.getMethodDescriptor().getFullMethodName().equals(REPORT)
+            ? notice()
+            : Optional.empty();
+    if (refusal.isEmpty()) {
+      return next.startCall(call, headers);
+    }
+    StatusRuntimeException error = ApiErrors.unchanged(refusal.get());
+    call.close(error.getStatus(), Objects.requireNonNull(error.getTrailers()));
+    return new ServerCall.Listener<>() {};
+  }
+}

@@ -1,0 +1,193 @@
+package dev.assetmanagerd.recovery;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Knows whether this node has opened the {@link ExpectedStore}. A missing mount or a typo concerns
+ * one node, so the result is never recorded in the registry. Whether the cluster also owns that
+ * store is decided by {@link StoreOwnership}. Thread-safe.
+ */
+public final class StoreIdentity {
+  private static final Logger log = LoggerFactory.getLogger(StoreIdentity.class);
+  private static final Duration INTERVAL = Duration.ofMillis(500);
+
+  /** A new marker is in the registry a moment before it is in the store. */
+  private static final int NEW_MARKER_RETRIES = 6;
+
+  /**
+   * @param markers that the registry expected
+   * @param confirmed false if the registry may have been outdated, like that of a joining node
+   */
+  private record Verdict(List<String> markers, Optional<String> mismatch, boolean confirmed) {}
+
+  private final RegistryAccess registry;
+  private final BlobStore store;
+  private final Supplier<List<String>> workingMembers;
+  private volatile @Nullable Verdict verdict;
+  private volatile boolean unreachable;
+
+  /**
+   * @param store does not itself ask this object
+   * @param workingMembers returns the other members that can use the cluster's store; blocks
+   */
+  public StoreIdentity(
+      RegistryAccess registry, BlobStore store, Supplier<List<String>> workingMembers) {
+    this.registry = registry;
+    this.store = store;
+    this.workingMembers = workingMembers;
+  }
+
+  /**
+   * Checks the store until it is the right one, and again whenever the cluster's marker changes.
+   */
+  public void watch(NodeContext node) {
+    ScheduledExecutorService timer = node.threads(Threads.timer("store-identity"));
+    node.closeAtStop(timer::shutdownNow); // it may be waiting for a leader
+    Threads.repeat(
+        timer,
+        Duration.ZERO,
+        INTERVAL,
+        () -> {
+          try {
+            requireWritable();
+          } catch (IOException e) {
+            unreachable = true;
+            log.debug("the store cannot be used", e);
+          } catch (RegistryException | StatusRuntimeException e) {
+            log.debug("the registry cannot be read", e);
+          }
+        });
+  }
+
+  /** The result of the last check. Does not block. */
+  public Optional<String> mismatch() {
+    return Optional.ofNullable(verdict).flatMap(Verdict::mismatch);
+  }
+
+  /** Whether the first check is still running. Does not block. */
+  public boolean isPending() {
+    Verdict last = verdict;
+    return !unreachable && (last == null || !last.confirmed());
+  }
+
+  /** Throws for a wrong store, in which all blobs would seem lost. Needs no leader. */
+  public void requireReadable() throws IOException {
+    if (verdict == null || mismatch().isPresent()) {
+      require(publish(examine(false)));
+    }
+  }
+
+  /** Throws unless the store is known to be the right one. Usually needs no request. */
+  public void requireWritable() throws IOException {
+    Verdict last = verdict;
+    if (last == null
+        || !last.confirmed()
+        || last.mismatch().isPresent()
+        || !last.markers().equals(expectedMarkers())) {
+      require(check());
+    }
+  }
+
+  private static void require(Optional<String> mismatch) throws IOException {
+    if (mismatch.isPresent()) {
+      throw new BlobStoreUnavailableException("the store of this node", mismatch.get(), null);
+    }
+  }
+
+  /** Examines the store now, and returns the {@link #mismatch}. Blocks. */
+  @CanIgnoreReturnValue
+  Optional<String> check() throws IOException {
+    Verdict now = examine(false);
+    if (!now.confirmed()) {
+      registry.awaitLinearizable();
+      now = examine(true);
+    }
+    for (int i = 0; i < NEW_MARKER_RETRIES && lacksNewMarker(now) && Await.pause(INTERVAL); i++) {
+      now = examine(true);
+    }
+    return publish(now);
+  }
+
+  private boolean lacksNewMarker(Verdict now) {
+    Verdict last = verdict;
+    return now.mismatch().isPresent()
+        && last != null
+        && last.confirmed()
+        && last.mismatch().isEmpty()
+        && !last.markers().equals(now.markers());
+  }
+
+  private Verdict examine(boolean caughtUp) throws IOException {
+    ExpectedStore expected = registry.readLocal(ExpectedStore::of);
+    Verdict last = verdict;
+    boolean confirmed = last != null && last.confirmed();
+    if (last != null && confirmed && last.mismatch().isEmpty() && expected.markers().isEmpty()) {
+      // A store that was accepted by its blobs does not become another one by losing some.
+      return new Verdict(List.of(), Optional.empty(), true);
+    }
+    return new Verdict(
+        expected.markers(),
+        expected.mismatch(store),
+        confirmed || caughtUp || !expected.markers().isEmpty());
+  }
+
+  @CanIgnoreReturnValue
+  private synchronized Optional<String> publish(Verdict now) {
+    if (!now.mismatch().equals(mismatch())) {
+      now.mismatch()
+          .ifPresentOrElse(
+              why -> log.error("{}", why), () -> log.info("the store is this cluster's now"));
+    }
+    verdict = now;
+    return now.mismatch();
+  }
+
+  /** Throws if adopting this node's store would take the cluster away from one that works. */
+  void requireAdoptable() {
+    List<String> members = mismatch().isPresent() ? workingMembers.get() : List.of();
+    if (!members.isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "the leader has the wrong store, but the right one is still in use on "
+              + String.join(", ", members)
+              + ". Nothing was changed. Correct the leader's mount, path, bucket or prefix. If the store was lost only seconds ago, try again");
+    }
+  }
+
+  /** Whether nothing can be lost by adopting this node's store. Blocks. */
+  boolean isClusterUnused() {
+    return registry.readLocal(ExpectedStore::of).blobs().isEmpty()
+        && workingMembers.get().isEmpty();
+  }
+
+  /** Call it when the cluster has adopted this node's store. */
+  void adopted() {
+    publish(new Verdict(expectedMarkers(), Optional.empty(), true));
+  }
+
+  List<String> expectedMarkers() {
+    return registry.readLocal(ExpectedStore::markersOf);
+  }
+
+  /** Also works in a wrong store. */
+  Markers markers() throws IOException {
+    return Markers.read(store.files());
+  }
+}

@@ -1,0 +1,78 @@
+package dev.assetmanagerd.recovery;
+
+import com.google.common.collect.Streams;
+import dev.assetmanagerd.registry.Fingerprint;
+import dev.assetmanagerd.storage.blob.StoreFiles;
+import java.io.IOException;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The name of a backup in the blob store. This is stored format. Names sort from old to new without
+ * relying on a clock or on the log index, both of which can go back.
+ *
+ * @param generation of the store's owner that made it
+ * @param number counts the backups of the store
+ */
+public record StoredBackup(int generation, long number, Instant madeAt, Fingerprint content) {
+  public static final String DIRECTORY = ".notes/backups";
+  public static final String SCHEME = "store://";
+  public static final String NEWEST = SCHEME + "newest";
+
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+  private static final Pattern FILE =
+      Pattern.compile(
+          Pattern.quote(DIRECTORY) + "/(\\d{6})-(\\d{9})-(\\w+)-(\\w+)-(\\w+)\\.tar\\.gz");
+
+  /** The backups in a store, oldest first. */
+  public static List<StoredBackup> list(StoreFiles files) throws IOException {
+    return files.list(DIRECTORY + "/").stream()
+        .sorted()
+        .flatMap(file -> parse(file).stream())
+        .toList();
+  }
+
+  public static Optional<StoredBackup> newest(StoreFiles files) throws IOException {
+    return Streams.findLast(list(files).stream());
+  }
+
+  private static Optional<StoredBackup> parse(String file) {
+    Matcher parts = FILE.matcher(file);
+    try {
+      return parts.matches()
+          ? Optional.of(
+              new StoredBackup(
+                  Integer.parseInt(parts.group(1)),
+                  Long.parseLong(parts.group(2)),
+                  TIME.parse(parts.group(3), Instant::from),
+                  new Fingerprint(parts.group(4), parts.group(5))))
+          : Optional.empty();
+    } catch (DateTimeException e) {
+      return Optional.empty();
+    }
+  }
+
+  public String name() {
+    return String.format(
+        Locale.ROOT,
+        "%06d-%09d-%s-%s-%s.tar.gz",
+        generation,
+        number,
+        TIME.format(madeAt),
+        content.images(),
+        content.usage());
+  }
+
+  /** What {@code backup restore} and {@code backup verify} accept. */
+  public String url() {
+    return SCHEME + name();
+  }
+}

@@ -1,0 +1,50 @@
+package dev.assetmanagerd.server.health;
+
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.move.CurrentStore;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Decides what the store means for a node's readiness. A wrong store always makes it unready. An
+ * unreachable one does not if the other members cannot reach it either, because proxies would then
+ * have no node left for the calls that need no store. Thread-safe.
+ */
+public final class StoreHealth {
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  private final CurrentStore store;
+  private final BlobStoreProbe probe;
+  private volatile boolean othersReachIt;
+
+  public StoreHealth(CurrentStore store, BlobStoreProbe probe) {
+    this.store = store;
+    this.probe = probe;
+  }
+
+  /** Asks the other members for as long as this node cannot reach the store. */
+  public void watch(NodeContext node, MemberStatuses members) {
+    Threads.repeat(
+        node.threads(Threads.timer("store-health")),
+        INTERVAL,
+        INTERVAL,
+        () -> othersReachIt = probe.problem().isPresent() && !members.othersWithStore().isEmpty());
+  }
+
+  /** Why this node cannot use the store; empty if it can. Does not block. */
+  public Optional<String> problem() {
+    return store.mismatch().or(probe::problem);
+  }
+
+  /** Why this node is not ready; empty if it is. Does not block. */
+  public Optional<String> unreadiness(boolean onlyMember) {
+    return (onlyMember || othersReachIt ? problem() : store.mismatch())
+        .or(
+            () ->
+                store.isUnchecked()
+                    ? Optional.of("its identity has not been checked yet")
+                    : Optional.empty());
+  }
+}
