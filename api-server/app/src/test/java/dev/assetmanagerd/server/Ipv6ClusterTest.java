@@ -28,8 +28,8 @@ class Ipv6ClusterTest {
     assumeTrue(
         NetworkInterface.getByInetAddress(InetAddresses.forString("::1")) != null, "needs IPv6");
     TestNode one = new TestNode(directory.resolve("n1"));
-    TestNode two = new TestNode(directory.resolve("n2"));
-    TestNode three = new TestNode(directory.resolve("n3"));
+    TestNode two = new TestNode(directory.resolve("n2"), one.blobs());
+    TestNode three = new TestNode(directory.resolve("n3"), one.blobs());
     String founders = peer("n1", one) + "," + peer("n2", two);
     FutureTask<NodeServer> starting = new FutureTask<>(() -> start("n1", one, founders, ""));
     new Thread(starting).start();

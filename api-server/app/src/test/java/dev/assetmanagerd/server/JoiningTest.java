@@ -35,7 +35,7 @@ class JoiningTest {
       assertThat(founder.terminated()).isNotDone();
     }
     TestNode founder = new TestNode(directory.resolve("n1")); // on other ports
-    TestNode joining = new TestNode(directory.resolve("n2"));
+    TestNode joining = new TestNode(directory.resolve("n2"), founder.blobs());
     Map<String, String> configured = founder.environment();
     configured.merge(
         PREFIX + "CLUSTER_PEERS", peer("n2", joining), (one, other) -> one + "," + other);
@@ -58,7 +58,7 @@ class JoiningTest {
   @Test
   void removedNodeDoesNotStartAgainAndReportsThatAsFinal() throws Exception {
     TestNode founder = new TestNode(directory.resolve("n1"));
-    TestNode joining = new TestNode(directory.resolve("n2"));
+    TestNode joining = new TestNode(directory.resolve("n2"), founder.blobs());
     try (NodeServer first = NodeServer.start(founder.config())) {
       try (NodeServer second = NodeServer.start(joining(joining, founder, "voter"))) {
         awaitRole(founder, "voter");
@@ -78,7 +78,7 @@ class JoiningTest {
   @Test
   void listenerStaysAListenerIfItsConfigurationChanges() throws Exception {
     TestNode founder = new TestNode(directory.resolve("n1"));
-    TestNode joining = new TestNode(directory.resolve("n2"));
+    TestNode joining = new TestNode(directory.resolve("n2"), founder.blobs());
     try (NodeServer first = NodeServer.start(founder.config())) {
       try (NodeServer second = NodeServer.start(joining(joining, founder, "listener"))) {
         awaitReady(joining);

@@ -151,7 +151,7 @@ class MetricsPageTest {
   @Test
   void onlyTheLeaderShowsTheLagOfTheOthers() throws Exception {
     TestNode one = new TestNode(Files.createDirectory(directory.resolve("one")));
-    TestNode other = new TestNode(Files.createDirectory(directory.resolve("other")));
+    TestNode other = new TestNode(Files.createDirectory(directory.resolve("other")), one.blobs());
     String members =
         "n1=127.0.0.1:%d/127.0.0.1:%d,n2=127.0.0.1:%d/127.0.0.1:%d"
             .formatted(one.raftPort, one.port, other.raftPort, other.port);

@@ -130,11 +130,11 @@ class RecoveryCostsTest extends VmFixture {
                   .filter(line -> line.matches("vm-\\d+ +recovered.*")))
           .hasSize(count);
 
-      // It reads each record, and looks for each manifest. Markers and the position go by time.
+      // It reads each record, and looks for each manifest. The others go by time.
       assertThat(
               store.requests().stream()
                   .skip(before)
-                  .filter(request -> !request.toString().matches(".*(owner|position).*")))
+                  .filter(request -> !request.toString().matches(".*(owner|position|backups).*")))
           .hasSizeBetween(count, 2 * count + 20);
     }
   }

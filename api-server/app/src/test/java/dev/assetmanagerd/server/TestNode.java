@@ -35,12 +35,15 @@ public final class TestNode {
   private static final FreePorts PORTS = new FreePorts();
 
   private final HttpClient http = HttpClient.newHttpClient();
-  private final Path directory;
+  private final Path directory; private final Path store;
   final int port;
   final int raftPort;
   final int metricsPort;
 
-  public TestNode(Path directory) {
+  public TestNode(Path directory) { this(directory, directory.resolve( "blobs")); }
+
+/** Members of one cluster need the same store. */
+TestNode(Path directory, Path store) { this.store = store;
     this.directory = directory;
     port = PORTS.next();
     raftPort = PORTS.next();
@@ -56,7 +59,7 @@ public final class TestNode {
     environment.put(
         PREFIX + "CLUSTER_PEERS", "n1=127.0.0.1:%d/127.0.0.1:%d".formatted(raftPort, port));
     environment.put(PREFIX + "DATA_DIR", directory.resolve("data").toString());
-    environment.put(PREFIX + "LOCAL_STORAGE_PATH", directory.resolve("blobs").toString());
+    environment.put(PREFIX + "LOCAL_STORAGE_PATH", store.toString());
     environment.put(PREFIX + "CACHE_DIR", directory.resolve("cache").toString());
     environment.put(PREFIX + "PREPARE_ROOTS", directory.resolve("jails").toString());
     environment.put(PREFIX + "OTEL_ENABLED", "false");
@@ -78,7 +81,7 @@ public final class TestNode {
   }
 
   Path blobs() {
-    return directory.resolve("blobs");
+    return store;
   }
 
   HttpResponse<String> get(int onPort, String path) throws Exception {

@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.SetStoreOwner;
@@ -207,7 +208,7 @@ public final class StoreOwnership {
   public void require() throws IOException {
     Optional<String> refusal = refusal(lease());
     if (refusal.isPresent()) {
-      throw ApiErrors.failedPrecondition(refusal.get());
+      throw ErrorReason.STORE_NOT_OWNED.error(refusal.get());
     }
   }
 
@@ -397,7 +398,7 @@ public final class StoreOwnership {
     if (look().isEmpty()) {
       takeOver(why);
     }
-    return ApiErrors.failedPrecondition(refusal().orElse(why));
+    return ErrorReason.STORE_NOT_OWNED.error(refusal().orElse(why));
   }
 
   /** Returns the state that holds afterwards. Another node may have been first. */
