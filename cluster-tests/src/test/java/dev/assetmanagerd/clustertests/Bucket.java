@@ -27,31 +27,22 @@ record Bucket(S3Server server, String name) {
         .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
   }
 
-  private S3AsyncClient client() {
-    return S3AsyncClient.builder()
-        .endpointOverride(server.endpoint())
-        .forcePathStyle(true)
-        .region(Region.US_EAST_1)
-        .credentialsProvider(
-            StaticCredentialsProvider.create(
-                AwsBasicCredentials.create(S3Server.KEY, S3Server.SECRET)))
-        .build();
-  }
-
-  List<String> keys() {
-    try (S3AsyncClient s3 = client()) {
+  void copyTo(Bucket target, Predicate<String> wanted) {
+    try (S3AsyncClient s3 =
+        S3AsyncClient.builder()
+            .endpointOverride(server.endpoint())
+            .forcePathStyle(true)
+            .region(Region.US_EAST_1)
+            .credentialsProvider(
+                StaticCredentialsProvider.create(
+                    AwsBasicCredentials.create(S3Server.KEY, S3Server.SECRET)))
+            .build()) {
       List<String> keys = new ArrayList<>();
       s3.listObjectsV2Paginator(list -> list.bucket(name))
           .contents()
           .subscribe(object -> keys.add(object.key()))
           .join();
-      return keys;
-    }
-  }
-
-  void copyTo(Bucket target, Predicate<String> wanted) {
-    try (S3AsyncClient s3 = client()) {
-      keys().stream()
+      keys.stream()
           .filter(wanted)
           .forEach(
               key ->

@@ -35,15 +35,19 @@ public final class TestNode {
   private static final FreePorts PORTS = new FreePorts();
 
   private final HttpClient http = HttpClient.newHttpClient();
-  private final Path directory; private final Path store;
+  private final Path directory;
+  private final Path store;
   final int port;
   final int raftPort;
   final int metricsPort;
 
-  public TestNode(Path directory) { this(directory, directory.resolve( "blobs")); }
+  public TestNode(Path directory) {
+    this(directory, directory.resolve("blobs"));
+  }
 
-/** Members of one cluster need the same store. */
-TestNode(Path directory, Path store) { this.store = store;
+  /** Members of one cluster need the same store. */
+  TestNode(Path directory, Path store) {
+    this.store = store;
     this.directory = directory;
     port = PORTS.next();
     raftPort = PORTS.next();
