@@ -71,7 +71,7 @@ class HostWitnessesTest extends DrillFixture {
     restartWith(Map.of(REGISTRY, nothing(), STORE, copyOf(STORE)));
     host.failPoints = FailPoints.off();
     reconnect();
-    assertThat(call(host, "Await", "web", "").statusCode()).isEqualTo(503);
+    soon(() -> assertThat(host.metric("assetmanager_agent_connected")).isZero());
     recover("");
     soon(() -> ok(call(host, "Await", "web", "")));
     pause(host, "one", "3");
