@@ -73,6 +73,9 @@ public final class DirectoryRecords {
   /** By the identity of the directory. */
   private final Map<String, DirectoryRecord> records = new ConcurrentHashMap<>();
 
+  /** The identities of the directories whose records had to be restored from copies. */
+  private final Set<String> lostAtStart = ConcurrentHashMap.newKeySet();
+
   /** The secret files that ended VMs may still read: their paths in the cache, by identity. */
   private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
 
@@ -403,15 +406,23 @@ public final class DirectoryRecords {
     return record.equals(now);
   }
 
-  /** Takes a record from the journal, unless a newer one is known. */
+  /**
+   * Takes a record from the journal or a claim, unless a newer one is known. Pass the copies oldest
+   * first, because a reused directory has one for each run.
+   */
   public void recover(DirectoryRecord record) {
     DirectoryRecord known = records.get(record.getIdentity());
+    if (known == null) {
+      lostAtStart.add(record.getIdentity());
+    }
+    boolean lost = lostAtStart.contains(record.getIdentity());
     if (known == null
         || (known.getInstance().equals(record.getInstance())
-            && known.getSequence() < record.getSequence())) {
+            ? known.getSequence() < record.getSequence()
+            : lost)) {
       // The lost record may have known of a refused diff.
       DirectoryRecord recovered =
-          (known == null || known.getDiffDoubt().equals(LOST))
+          (known == null || lost || known.getDiffDoubt().equals(LOST))
               ? record.toBuilder().setDiffDoubt(LOST).build()
               : record;
       put(recovered);
