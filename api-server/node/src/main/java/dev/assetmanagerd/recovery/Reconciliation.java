@@ -1,5 +1,6 @@
 package dev.assetmanagerd.recovery;
 
+import dev.assetmanagerd.client.ErrorReason;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.base.Await;
