@@ -1,5 +1,18 @@
 package dev.assetmanagerd.simulation;
 
+import java.util.List;
+import java.util.Optional;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.client.ErrorReason;
+import com.google.common.base.Enums;
+import com.google.rpc.ErrorInfo;
+import java.util.stream.Stream;
+import java.util.Map;
+import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.Uninterruptibles;
@@ -32,8 +45,18 @@ import java.util.concurrent.atomic.AtomicReference;
 record Call<Q extends Message, S extends Message>(
     Script script, Callee callee, MethodDescriptor<Q, S> method, Q request, String key) {
 
+  /** Each of these codes has many causes, so it does not tell a program what to do. */
+  private static final Set<Code> NEED_REASON = Set.of(Code.FAILED_PRECONDITION, Code.NOT_FOUND, Code.ALREADY_EXISTS, Code.ABORTED, Code.RESOURCE_EXHAUSTED, Code.DATA_LOSS);
+
   /** The message is null after an error. */
-  record Answer<S>(Status status, S message) {
+  record Answer<S>(Status status, ErrorInfo error, S message) {
+    /** Returns the values that come with the reason. */
+    @CanIgnoreReturnValue
+    Map<String, String> rejected(String why, ErrorReason... anyOf) {
+ assertThat(isOk() ? "accepted" : error.getReason()).as(why).isIn(Stream.of(anyOf).map(ErrorReason::name).toList());
+      return error.getMetadataMap();
+    }
+
     boolean isOk() {
       return status.isOk();
     }
@@ -52,6 +75,16 @@ record Call<Q extends Message, S extends Message>(
   static <Q extends Message, S extends Message> Call<Q, S> of(
       Script script, Callee callee, MethodDescriptor<Q, S> method, Q request) {
     return new Call<>(script, callee, method, request, UUID.randomUUID().toString());
+  }
+
+  /** Returns the values of the warning with this reason. */
+  static Optional<Map<String, String>> warning(List<Warning> warnings, WarningReason reason) {
+    return warnings.stream().filter(warning -> warning.getReason().equals(reason.name())).map(Warning::getMetadataMap).findFirst();
+  }
+
+  /** The same request, as a server sees it once it has forgotten the idempotency key. */
+  Call<Q, S> muchLater() {
+    return of(script, callee, method, request);
   }
 
   /** Makes one attempt. Cancelling the future abandons it. */
@@ -85,6 +118,12 @@ record Call<Q extends Message, S extends Message>(
     return attempt;
   }
 
+  void abandonAt(SimulatedHost host, FailPoint step) {
+    stopAt(host, step).cancel(true);
+    Script.await("the agent sees that its client is gone", host.breakpoints::isLastCallCancelled);
+    host.breakpoints.resume(step);
+  }
+
   Answer<S> end(Future<S> attempt) {
     try {
       S message = Uninterruptibles.getUninterruptibly(attempt);
@@ -92,13 +131,21 @@ record Call<Q extends Message, S extends Message>(
           message instanceof VmResponse response
               ? summary(response)
               : message instanceof CreateSetResponse ? "ok" : text(message));
-      return new Answer<>(Status.OK, message);
+      return new Answer<>(Status.OK, ErrorInfo.getDefaultInstance(), message);
     } catch (ExecutionException e) {
       Status status = Status.fromThrowable(e);
-      log(status.getCode() + ": " + status.getDescription());
+      ErrorInfo error = ErrorInfos.of(status.asRuntimeException(Status.trailersFromThrowable(e)));
+ log("%s %s %s: %s".formatted(status.getCode(), error.getReason(), error.getMetadataMap(), status.getDescription()));
       assertThat(status.getCode()).as("errors are typed").isNotIn(Code.INTERNAL, Code.UNKNOWN);
-      return new Answer<>(status, null);
+      if (isAboutVms() && NEED_REASON.contains(status.getCode())) {
+ assertThat(Enums.getIfPresent(ErrorReason.class, error.getReason()).or(ErrorReason.OTHER)).as("the reason of %s", status).isNotEqualTo(ErrorReason.OTHER);
+      }
+      return new Answer<>(status, error, null);
     }
+  }
+
+  private boolean isAboutVms() {
+    return VmServiceGrpc.SERVICE_NAME.equals(method.getServiceName()) || request instanceof PrepareAssetsRequest;
   }
 
   /** Retries as the manual tells programs to. */
@@ -123,15 +170,17 @@ record Call<Q extends Message, S extends Message>(
     return send().ok();
   }
 
-  void rejected(String why) {
-    assertThat(send().status().getCode())
-        .as(why)
-        .isIn(Code.FAILED_PRECONDITION, Code.NOT_FOUND, Code.ABORTED);
+  @CanIgnoreReturnValue
+  Map<String, String> rejected(String why, ErrorReason... anyOf) {
+    return send().rejected(why, anyOf);
   }
 
-  /** For a call that may wait for something that will not happen. */
-  void doesNotSucceed(String why) {
-    assertThat(end(begin(Duration.ofMillis(700))).isOk()).as(why).isFalse();
+  /** For a call that may also wait for something that will not happen. */
+  void doesNotSucceed(String why, ErrorReason... anyOf) {
+    Answer<S> answer = end(begin(Duration.ofMillis(700)));
+    if (!answer.isRetryable()) {
+      answer.rejected(why, anyOf);
+    }
   }
 
   private void log(String outcome) {

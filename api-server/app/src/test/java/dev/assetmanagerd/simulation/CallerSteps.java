@@ -1,5 +1,13 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.SAVE_DISCARDED;
+import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
+import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
+import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
+import java.util.Optional;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.api.v1.Warning;
+import com.google.common.collect.Iterables;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.VmSettings;
@@ -22,7 +30,8 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("move without waiting for the upload", this::move),
         new Step("resume from pending saves", this::resumePending),
         new Step("release without saving", this::giveUp),
-        new Step("resume in the same directory", this::reuseDirectory),
+        new Step("overwrite all files right after the answer", this::overwriteFiles),
+new Step("resume in the same directory", this::reuseDirectory),
         new Step("change the settings", this::changeSettings),
         new Step("add a disk", this::addDisk),
         new Step("link a disk", this::linkDisk),
@@ -39,8 +48,8 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
     var save = calls.save(from, vm.pause().setRelease(true));
     SaveVmResponse response = save.ok();
     vm.saved(save, response, vm.guest().now());
-    if (response.getWarningsList().stream().anyMatch(warning -> warning.contains("release"))) {
-      vm.settle(); // the agent has said that the cluster does not know of the release yet
+    if (Call.warning(response.getWarningDetailsList(), WarningReason.RELEASE_UNANNOUNCED).isPresent()) {
+      vm.settle();
     }
     var prepare = calls.prepare(vm.otherThan(from));
     vm.started(prepare, prepare.ok());
@@ -51,13 +60,34 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
     host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
     vm.save(vm.pause());
     vm.stop();
-    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save");
+    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
     vm.start(host);
   }
 
   private void giveUp() throws IOException {
     vm.running();
     vm.release();
+  }
+
+  private void overwriteFiles() throws IOException {
+    Guest guest = vm.running();
+    if (script.oneIn(2)) {
+      // The next save then waits behind this one, and is packed only after the writes.
+      guest.host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
+      vm.save(vm.pause());
+    }
+    guest.write(Moment.ROOT);
+    SaveVmRequest.Builder request = vm.pause();
+    Pages later = Pages.of(Guest.PAGES, script::page);
+    vm.save(request);
+    for (String file : Iterables.concat(guest.now().disks(), List.of(request.getFiles(0).getSource(), Moment.STATE))) {
+      later.writeOnto(guest.directory.resolve(file));
+    }
+    vm.release();
+    vm.settle();
+    for (SimulatedHost host : vm.hosts) {
+      calls.verify(host, vm.oracle.lastId(), vm.oracle.last());
+    }
   }
 
   private void reuseDirectory() throws IOException {
@@ -139,8 +169,7 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
         .hasSize(1);
     for (int i = 0; i < prepares.size(); i++) {
       if (answers.get(i).join().isOk()) {
-        vm.started(prepares.get(i), answers.get(i).join().ok());
-      }
+        vm.started(prepares.get(i), answers.get(i).join().ok()); } else { answers.get(i).join().rejected("another prepare has won", VM_OWNED); }
     }
     vm.release(); // so that the rest of the round does not depend on the winner
   }
@@ -161,8 +190,7 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
     var answer = call.sendConcurrently();
     vm.release();
     if (answer.join().isOk()) {
-      vm.saved(call, answer.join().ok(), guest.now());
-    }
+      vm.saved(call, answer.join().ok(), guest.now()); } else { answer.join().rejected("the release has won", NOT_OWNER); }
     vm.running();
   }
 
@@ -187,8 +215,11 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
 
   private void replay(List<Call<?, ?>> old) {
     for (Call<?, ?> call : script.shuffled(old)) {
-      if (!call.send().isOk() && call.request() instanceof SaveVmRequest) {
-        vm.guest().mayDiff = false; // the manual asks for a full snapshot after a rejected save
+      var answer = call.send();
+      if (!answer.isOk()) {
+        answer.rejected("the call's run or save is gone", STALE_TOKEN, SAVE_DISCARDED);
+        // The manual asks for a full snapshot after a rejected save.
+        vm.guest().mayDiff &= !(call.request() instanceof SaveVmRequest);
       }
       vm.settle();
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -50,9 +51,7 @@ final class ErasureOracle {
     requested.stream().filter(site.store::hasErasureOf).forEach(confirmed::add);
     for (String vm : confirmed) {
       VmCalls calls = new VmCalls(site.script, vm);
-      assertThat(calls.undelete(site.node).send().status().getCode())
-          .as("erasure: %s neither exists nor can be undeleted", vm)
-          .isEqualTo(Code.NOT_FOUND);
+      calls.undelete(site.node).rejected("erasure: the VM neither exists nor can be undeleted", VM_NOT_FOUND);
       assertThat(site.store.hasErasureOf(vm)).as("erasure: the store records " + vm).isTrue();
       Script.awaitAsserted(
           () -> {

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
+import static dev.assetmanagerd.client.ErrorReason.SNAPSHOT_INCONSISTENT;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -22,7 +24,8 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("cut the power after a prepare", this::cutPowerAfterPrepare),
         new Step("cut the power before a save arrives", this::cutPowerBeforeSave),
         new Step("cut the power after a save", this::cutPowerAfterSave),
-        new Step("work without the cluster", this::workOffline),
+        new Step("cut the power in a reused directory", this::cutPowerAfterReuse),
+new Step("work without the cluster", this::workOffline),
         new Step("deliver old messages of the agents again", this::repeatMessages));
   }
 
@@ -73,8 +76,7 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
   /** The caller lets the guest continue, so the abandoned call must not release the VM. */
   private void abandonSave() throws IOException {
     Guest guest = vm.running();
-    abandon(
-        calls.save(guest.host, vm.pause().setRelease(true)),
+    calls.save(guest.host, vm.pause().setRelease(true)).abandonAt(
         guest.host,
         FailPoint.PUBLISH_AFTER_COPY);
     vm.save(vm.pause());
@@ -84,15 +86,11 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
     vm.free();
     SimulatedHost host = vm.anyHost();
     var call = calls.prepare(host);
-    abandon(call, host, FailPoint.PREPARE_AFTER_PLACE);
+    call.abandonAt(host, FailPoint.PREPARE_AFTER_PLACE);
     vm.started(call, call.ok());
   }
 
-  private static void abandon(Call<?, ?> call, SimulatedHost host, FailPoint step) {
-    call.stopAt(host, step).cancel(true);
-    Script.await("the agent sees that its client is gone", host.breakpoints::isLastCallCancelled);
-    host.breakpoints.resume(step);
-  }
+  
 
   private void cutPowerAfterPrepare() throws Exception {
     vm.stop();
@@ -116,7 +114,7 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
       call.stopAt(guest.host, FailPoint.PUBLISH_AFTER_COPY);
     }
     reboot(guest);
-    call.rejected("rule 3: a disk is older than the memory");
+    call.rejected("rule 3: a disk is older than the memory", SNAPSHOT_INCONSISTENT);
     vm.save(SaveVmRequest.newBuilder().addOmit(Moment.STATE).setRelease(true));
     vm.running();
   }
@@ -130,6 +128,22 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
     if (!releases) {
       vm.release();
     }
+    vm.running();
+  }
+
+  /** The agent loses its record of the directory, and has copies of it from several runs. */
+  private void cutPowerAfterReuse() throws Exception {
+    Guest guest = vm.running();
+    guest.host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
+    vm.stop();
+    guest = vm.start(guest.host, PrepareVmRequest.newBuilder().setTargetPath(guest.directory.toString()));
+    if (script.oneIn(2)) {
+      vm.save(vm.pause());
+    } else {
+      calls.save(guest.host, vm.pause()).stopAt(guest.host, FailPoint.PUBLISH_AFTER_COPY);
+    }
+    reboot(guest);
+    vm.save(SaveVmRequest.newBuilder().addOmit(Moment.STATE).setRelease(true));
     vm.running();
   }
 
@@ -148,7 +162,7 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
       host.kill();
       host.start(/* connected= */ false);
     }
-    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save");
+    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
     vm.start(host);
     vm.save(vm.pause().setRelease(script.oneIn(2)));
     host.reconnect();

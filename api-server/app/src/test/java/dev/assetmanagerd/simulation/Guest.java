@@ -1,5 +1,7 @@
 package dev.assetmanagerd.simulation;
 
+import java.util.stream.IntStream;
+import com.google.protobuf.ByteString;
 import static dev.assetmanagerd.simulation.Moment.MEMORY;
 import static dev.assetmanagerd.simulation.Moment.STATE;
 
@@ -18,6 +20,7 @@ final class Guest {
   static final String FULL_FILE = "memory.new";
   static final String DIFF_FILE = "memory.diff";
   static final int PAGES = 8;
+ private static final int UNUSED_AT_BOOT = 2;
 
   final SimulatedHost host;
   final Path directory;
@@ -31,17 +34,29 @@ final class Guest {
   private Moment now;
 
   /** Whether the agent has accepted all memory that the VMM has written, as a diff requires. */
-  boolean mayDiff;
+  boolean mayDiff = true;
 
   Guest(Script script, SimulatedHost host, Path directory, String token, Moment start) {
+    this(script, host, directory, token, start, PAGES);
+  }
+
+  /** @param memoryPages applies if the guest boots */
+  Guest(Script script, SimulatedHost host, Path directory, String token, Moment start, int memoryPages) {
     this.script = script;
     this.host = host;
     this.directory = directory;
     this.token = token;
     this.flushed = new HashMap<>(start.files());
-    this.mayDiff = start.resumes();
-    this.now = start.resumes() ? start : start.with(MEMORY, Pages.of(PAGES, script::page));
+    
+    this.now = start;
+    if (!start.resumes()) {
+      Map<Integer, ByteString> used = Pages.of(memoryPages - UNUSED_AT_BOOT, script::page).data();
+      now = start.with(MEMORY, new Pages((long) memoryPages * Pages.BYTES, used));
+      dirty.addAll(used.keySet());
+    }
   }
+
+  
 
   Moment now() {
     return now;
@@ -60,6 +75,11 @@ final class Guest {
   void touchMemory(int page) {
     now = now.with(MEMORY, now.files().get(MEMORY).with(page, script.page()));
     dirty.add(page);
+  }
+
+  void touchMemory(int first, int count) {
+    int pages = (int) (now.files().get(MEMORY).size() / Pages.BYTES);
+    IntStream.range(first, first + count).forEach(page -> touchMemory(page % pages));
   }
 
   void write(String disk) throws IOException {
@@ -95,7 +115,7 @@ final class Guest {
 
   /** Writes a full snapshot, and returns the files for its save. */
   List<SnapshotFile> snapshot() throws IOException {
-    return snapshot(FULL_FILE, now.files().get(MEMORY));
+    return snapshot(FULL_FILE, now.files().get(MEMORY).withZeroPages());
   }
 
   private List<SnapshotFile> snapshot(String file, Pages memory) throws IOException {
@@ -114,9 +134,22 @@ final class Guest {
         SnapshotFile.newBuilder().setName(STATE).build());
   }
 
+  /** Writes a diff where the Firecracker guide allows one, and otherwise a full snapshot. */
+  List<SnapshotFile> smallestSnapshot() throws IOException {
+    if (!mayDiff || !host.disk.hasExactHoles()) {
+      return snapshot();
+    }
+    // The first diff after a boot has all of the memory.
+    return now.files().containsKey(STATE) ? diffIntoNewFile() : diffWithoutFlag();
+  }
+
   List<SnapshotFile> diffIntoNewFile() throws IOException {
     Files.deleteIfExists(directory.resolve(DIFF_FILE));
     return diffOntoLastFile();
+  }
+
+  List<SnapshotFile> diffWithoutFlag() throws IOException {
+    return diffIntoNewFile().stream().map(file -> file.toBuilder().clearDiff().build()).toList();
   }
 
   List<SnapshotFile> diffOntoLastFile() throws IOException {

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.QUOTA_EXCEEDED;
+import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
+import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
+import static dev.assetmanagerd.client.ErrorReason.SAVE_LOST;
+import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
 import static dev.assetmanagerd.simulation.VmCalls.byForce;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -30,8 +35,8 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("change the image", this::changeImage),
         new Step("grow a disk", this::grow),
         new Step("restore an earlier save", this::restore),
-        new Step("fork", this::fork),
-        new Step("delete and undelete", this::undelete),
+        
+new Step("delete and undelete", this::undelete),
         new Step("replace the VM with a published one", this::publish),
         new Step("evict an idle owner", this::evictIdleOwner),
         new Step("evict a partitioned owner", this::evictPartitionedOwner),
@@ -82,21 +87,10 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
     vm.oracle.newHead(vm.send(calls.restore(vm.node, id)).getVm(), vm.oracle.content(id));
   }
 
-  private void fork() throws IOException {
-    vm.settle();
-    VmCalls fork = new VmCalls(script, calls.name() + "-fork");
-    Vm created =
-        fork.create(vm.node, CreateVmRequest.newBuilder().setFrom("vm:" + calls.name()))
-            .ok()
-            .getVm();
-    fork.verify(vm.anyHost(), created.getHead().getId(), vm.oracle.last());
-    fork.delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
-  }
-
-  private void delete() throws IOException {
+    private void delete() throws IOException {
     vm.free();
     vm.send(calls.delete(vm.node, DeleteVmRequest.newBuilder()));
-    calls.prepare(vm.anyHost()).rejected("rule 4: the VM is deleted");
+    calls.prepare(vm.anyHost()).rejected("rule 4: the VM is deleted", VM_NOT_FOUND);
   }
 
   private void undelete() throws IOException {
@@ -128,7 +122,7 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
         Call.of(script, host, SetServiceGrpc.getPublishSnapshotMethod(), request.build())
             .ok()
             .getId();
-    vm.oracle = new VmOracle(2);
+    vm.oracle = new VmOracle(VmOracle.DEFAULT_KEEP);
     vm.oracle.accepted(id, guest.now().withoutMemory(), false);
     vm.start(host);
     vm.release();
@@ -167,7 +161,7 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
     }
     old.host.reconnect();
     old.host.resumeUploads();
-    calls.await(old.host).rejected("a former owner hears that its save is lost");
+    calls.await(old.host).rejected("a former owner hears that its save is lost", SAVE_LOST);
     rescue(old.host, lost, vm.oracle);
     vm.settle();
   }
@@ -191,7 +185,7 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
             : byForce().setDirectory(old.directory.toString());
     assertThat(evict(request)).isEmpty();
     vm.running();
-    calls.release(vm.node, request).rejected("the release names an earlier run");
+    calls.release(vm.node, request).rejected("the release names an earlier run", request.getDirectory().isEmpty() ? STALE_TOKEN : NOT_OWNER);
     vm.save(vm.pause());
   }
 

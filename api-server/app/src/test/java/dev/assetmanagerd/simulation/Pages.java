@@ -70,6 +70,15 @@ record Pages(long size, Map<Integer, ByteString> data) {
     return new Pages(size, Map.copyOf(Maps.filterKeys(data, numbers::contains)));
   }
 
+  /** For writing a file without holes. */
+  Pages withZeroPages() {
+    Map<Integer, ByteString> all = new HashMap<>(data);
+    for (int number = 0; number < size / BYTES; number++) {
+      all.computeIfAbsent(number, unused -> ByteString.copyFrom(new byte[BYTES]));
+    }
+    return new Pages(size, all);
+  }
+
   ByteString firstPage() {
     return data.getOrDefault(0, ByteString.EMPTY);
   }

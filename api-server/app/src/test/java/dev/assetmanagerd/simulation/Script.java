@@ -1,5 +1,9 @@
 package dev.assetmanagerd.simulation;
 
+import com.google.common.primitives.Bytes;
+import com.google.common.hash.Hashing;
+import com.google.common.base.Strings;
+import java.util.Optional;
 import com.google.common.base.Stopwatch;
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
@@ -28,7 +32,11 @@ final class Script {
   /** Only a round that is stuck waits this long. */
   static final Duration PATIENCE = Duration.ofSeconds(Long.getLong("simulation.patience", 90));
 
-  private static final int ROUNDS_AT_ONCE = 4;
+  /** CI derives it from the commit, so that each run explores other histories. */
+  static final Optional<Long> CI_SEED = Optional.ofNullable(Strings.emptyToNull(System.getenv("CI_SEED"))).map(Long::valueOf);
+
+  private static final long FIRST_SEED = Long.getLong("simulation.seed", CI_SEED.orElse(1L));
+private static final int ROUNDS_AT_ONCE = 4;
 
   interface Action {
     void run() throws Exception;
@@ -52,12 +60,12 @@ final class Script {
 
   /** Plays several rounds at once, because each spends much of its time waiting for retries. */
   static void playRounds(int defaultRounds, Round round) throws Exception {
-    long first = Long.getLong("simulation.seed", 1);
+    
     int rounds = Integer.getInteger("simulation.rounds", defaultRounds);
     ExecutorService threads = Threads.pool("round-%d", ROUNDS_AT_ONCE);
     try {
       List<Callable<String>> tasks =
-          LongStream.range(first, first + rounds)
+          LongStream.range(FIRST_SEED, FIRST_SEED + rounds)
               .<Callable<String>>mapToObj(seed -> () -> new Script(seed).failureOf(round))
               .toList();
       StringBuilder failures = new StringBuilder();
@@ -72,6 +80,13 @@ final class Script {
     }
   }
 
+  static void playOneRound(Round round) {
+    String failure = new Script(FIRST_SEED).failureOf(round);
+    if (!failure.isEmpty()) {
+      throw new AssertionError(failure);
+    }
+  }
+
   private String failureOf(Round round) {
     try {
       round.play(this);
@@ -79,8 +94,7 @@ final class Script {
       return "";
     } catch (Exception | AssertionError e) {
       String failure =
-          "%nRepeat with -Dsimulation.seed=%d -Dsimulation.rounds=1%n%s%nFAILED: %s"
-              .formatted(seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
+          "%nRepeat with %s=%d and -Dsimulation.rounds=1%n%s%nFAILED: %s".formatted(CI_SEED.isPresent() ? "CI_SEED" : "-Dsimulation.seed", seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
       System.out.println(failure); // at once, because the other rounds may take long
       return failure;
     }
@@ -93,12 +107,12 @@ final class Script {
   }
 
   void play(Step step) throws Exception {
-    lines.add("* " + step.name() + " (at " + time + ")");
+    lines.add("* " + step.name());
     step.action().run();
   }
 
   void log(String line) {
-    lines.add("    " + line);
+    lines.add("%8.2f %s".formatted(time.elapsed().toMillis() / 1000.0, line));
   }
 
   boolean oneIn(int times) {
@@ -113,10 +127,11 @@ final class Script {
     return choices.get(below(choices.size()));
   }
 
+  /** Ends with its own CRC32C, as ext4's metadata does, so a CRC cannot tell any two pages apart. */
   ByteString page() {
-    byte[] bytes = new byte[Pages.BYTES];
+    byte[] bytes = new byte[Pages.BYTES - Integer.BYTES];
     random.nextBytes(bytes);
-    return ByteString.copyFrom(bytes);
+    return ByteString.copyFrom(Bytes.concat(bytes, Hashing.crc32c().hashBytes(bytes).asBytes()));
   }
 
   /** For checks that cost too much to be repeated quickly. */

@@ -1,5 +1,10 @@
 package dev.assetmanagerd.simulation;
 
+import java.util.concurrent.atomic.AtomicReference;
+import java.time.ZoneOffset;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import dev.assetmanagerd.agent.HostAgent;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.CallInterceptor;
@@ -57,7 +62,8 @@ final class SimulatedHost implements Callee, AutoCloseable {
   private final Map<String, String> environment = new HashMap<>();
   private final Closing process = new Closing();
   private final Closing leftovers = new Closing();
-  private ThreadGroup threads;
+  private final AtomicReference<Duration> skipped = new AtomicReference<>(Duration.ZERO);
+ private ThreadGroup threads;
   private HostAgent agent;
   private volatile ManagedChannel channel;
   private int boots;
@@ -142,7 +148,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
     AgentConfig config = AgentConfig.read(environment);
     Files.createDirectories(config.settings().directory());
     List<Path> roots = config.common().prepareRoots();
-    Clock clock = Clock.systemUTC();
+    Clock clock = ((InstantSource) () -> Instant.now().plus(skipped.get())).withZone(ZoneOffset.UTC);
     Link network = link;
     HostAgent assembled =
         new HostAgent(
@@ -208,6 +214,10 @@ final class SimulatedHost implements Callee, AutoCloseable {
     DurableFiles.deleteRecursively(root.resolve("jails"));
     start(/* connected= */ false);
     link.heal();
+  }
+
+  void advanceClock(Duration time) {
+    skipped.updateAndGet(time::plus);
   }
 
   void partition() {

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.simulation;
 
+import java.nio.charset.StandardCharsets;
+import java.util.Scanner;
 import com.google.common.collect.Streams;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.File;
@@ -21,6 +23,15 @@ final class Trees {
         .filter(path -> Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS))
         .sorted()
         .toList();
+  }
+
+  /** The space that a tree takes, without holes and second hard links. */
+  static long usedBytes(Path root) throws IOException {
+    // Files that vanish meanwhile cause complaints, but the sum is still printed.
+    Process du = new ProcessBuilder("du", "-sk", root.toString()).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+    try (Scanner output = new Scanner(du.getInputStream(), StandardCharsets.UTF_8)) {
+      return output.nextLong() << 10;
+    }
   }
 
   /** Replaces the target with a copy of the source. */

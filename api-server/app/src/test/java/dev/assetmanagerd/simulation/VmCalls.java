@@ -1,5 +1,7 @@
 package dev.assetmanagerd.simulation;
 
+import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
+import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -27,12 +29,14 @@ import java.util.List;
 
 /** Builds the calls of VmService for one VM. */
 record VmCalls(Script script, String name) {
+ private static final String TENANT = "tenant";
+
   Call<CreateVmRequest, VmResponse> create(Callee at, CreateVmRequest.Builder request) {
     return Call.of(
         script,
         at,
         VmServiceGrpc.getCreateVmMethod(),
-        request.setName(name).setMonitor(Image.VMM).build());
+        request.setName(name).putLabels(TENANT, name).setMonitor(Image.VMM).build());
   }
 
   Call<PrepareVmRequest, PrepareVmResponse> prepare(SimulatedHost at) {
@@ -56,11 +60,15 @@ record VmCalls(Script script, String name) {
   }
 
   Call<AwaitVmRequest, VmResponse> await(Callee at) {
+    return await(at, "");
+  }
+
+  Call<AwaitVmRequest, VmResponse> await(Callee at, String token) {
     return Call.of(
         script,
         at,
         VmServiceGrpc.getAwaitVmMethod(),
-        AwaitVmRequest.newBuilder().setName(name).build());
+        AwaitVmRequest.newBuilder().setName(name).setOwnershipToken(token).build());
   }
 
   Call<ReleaseVmRequest, VmResponse> release(Callee at) {
@@ -88,11 +96,15 @@ record VmCalls(Script script, String name) {
   }
 
   Call<RestoreVmRequest, VmResponse> restore(Callee at, String save) {
+    return restore(at, RestoreVmRequest.newBuilder().setCheckpoint(save));
+  }
+
+  Call<RestoreVmRequest, VmResponse> restore(Callee at, RestoreVmRequest.Builder request) {
     return Call.of(
         script,
         at,
         VmServiceGrpc.getRestoreVmMethod(),
-        RestoreVmRequest.newBuilder().setName(name).setCheckpoint(save).build());
+        request.setName(name).build());
   }
 
   Call<DeleteVmRequest, VmResponse> delete(Callee at, DeleteVmRequest.Builder request) {
@@ -105,6 +117,12 @@ record VmCalls(Script script, String name) {
         at,
         VmServiceGrpc.getUndeleteVmMethod(),
         UndeleteVmRequest.newBuilder().setName(name).build());
+  }
+
+  Call<?, ?> setQuota(Callee at, long maxBytes) {
+    SetQuotaRequest.Builder request = SetQuotaRequest.newBuilder().setMaxBytes(maxBytes);
+    request.getSubjectBuilder().getLabelBuilder().setKey(TENANT).setValue(name);
+    return Call.of(script, at, QuotaServiceGrpc.getSetQuotaMethod(), request.build());
   }
 
   /** Places a set or a save without claiming the VM. */

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.simulation;
 
+import static org.assertj.core.api.Assertions.assertThatCode;
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import static dev.assetmanagerd.simulation.VmCalls.saving;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -32,7 +34,8 @@ final class VmLife implements AutoCloseable {
 
   private final Path directory;
   private final Closing parts = new Closing();
-  private int images;
+  private final int memoryPages;
+ private int images;
 
   /** The current run, or else the last one. */
   private Guest guest;
@@ -43,19 +46,40 @@ final class VmLife implements AutoCloseable {
   private boolean unsettled;
 
   VmLife(Script script, Path directory, SimulatedNode node) {
+    this(script, directory, node, "vm" + script.seed, Guest.PAGES);
+  }
+
+  VmLife(Script script, Path directory, SimulatedNode node, String name, int memoryPages) {
+    this.memoryPages = memoryPages;
     this.script = script;
     this.directory = directory;
     this.node = node;
-    this.calls = new VmCalls(script, "vm" + script.seed);
+    this.calls = new VmCalls(script, name);
   }
 
-  void begin() throws Exception {
-    for (String name : List.of("a", "b")) {
-      SimulatedHost host = parts.add(newHost(name));
-      host.start();
-      hosts.add(host);
-    }
-    create();
+  void startHosts() throws Exception {
+    hosts.add(parts.add(newHost("a")));
+    hosts.add(parts.add(new SimulatedHost(script, Script.CI_SEED.isPresent() ? mountXfs() : directory, "b", node)));
+    for (SimulatedHost host : hosts) {
+      host.start(); }
+  }
+
+  /** Saves and resumes take other paths with reflinks. Needs root. */
+  private Path mountXfs() throws Exception {
+    ScratchFileSystem xfs = ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs" + script.seed)));
+    var unused = parts.<AutoCloseable>add(() -> Script.awaitAsserted(() -> {
+      System.gc(); // closes the files that killed agents have left open
+      assertThatCode(xfs::close).doesNotThrowAnyException();
+    }));
+    return xfs.directory();
+  }
+
+  /** Creates another VM on the same hosts, for steps that need more memory or no checkpoints. */
+  VmLife neighbour(String suffix, int memoryPages) throws Exception {
+    VmLife other = new VmLife(script, directory, node, calls.name() + "-" + suffix, memoryPages);
+    other.hosts.addAll(hosts);
+    other.create(VmOracle.DEFAULT_KEEP);
+    return other;
   }
 
   SimulatedHost newHost(String name) throws IOException {
@@ -70,13 +94,17 @@ final class VmLife implements AutoCloseable {
     return hosts.get(1 - hosts.indexOf(host));
   }
 
-  Image newImage() throws Exception {
-    return Image.upload(script, node, calls.name() + "-image" + ++images, script.oneIn(5));
+  /** A larger VM gets no empty disk, which would distort the space that its steps measure. */
+ Image newImage() throws Exception {
+    return Image.upload(script, node, calls.name() + "-image" + ++images, memoryPages == Guest.PAGES && script.oneIn(5));
   }
 
   void create() throws Exception {
+    create(1 + script.below(3));
+  }
+
+  void create(int keep) throws Exception {
     Image image = newImage();
-    int keep = 1 + script.below(3);
     oracle = new VmOracle(keep);
     oracle.newHead(
         send(calls.create(node, CreateVmRequest.newBuilder().setFrom(image.id()).setKeep(keep)))
@@ -130,7 +158,7 @@ final class VmLife implements AutoCloseable {
             (SimulatedHost) call.callee(),
             Path.of(call.request().getTargetPath()),
             response.getOwnershipToken(),
-            oracle.prepared(call.request(), response));
+            oracle.prepared(call.request(), response), memoryPages);
     running = true;
     unsettled = true;
     return guest;
@@ -139,8 +167,7 @@ final class VmLife implements AutoCloseable {
   /** Pauses the guest, and returns a correct request for its full or diff snapshot. */
   SaveVmRequest.Builder pause() throws IOException {
     running();
-    boolean diff = script.oneIn(2) && guest.mayDiff && guest.host.disk.hasExactHoles();
-    return saving(diff ? guest.diffIntoNewFile() : guest.snapshot())
+    return saving(script.oneIn(2) ? guest.smallestSnapshot() : guest.snapshot())
         .setOwnershipToken(script.oneIn(2) ? guest.token : "")
         .setCheckpoint(script.oneIn(12) ? "kept" : "");
   }
@@ -209,6 +236,13 @@ final class VmLife implements AutoCloseable {
     assertThat(vm.getOwner().getHost())
         .as("rule 1: the owner")
         .isEqualTo(running ? guest.host.id() : "");
+  }
+
+  /** Whatever has happened, a correct caller can save the VM and resume it on another host. */
+  void checkProgress() throws IOException {
+    SimulatedHost host = running().host;
+    free();
+    start(otherThan(host));
   }
 
   /** Reads every retained save on a host that has cached nothing. */

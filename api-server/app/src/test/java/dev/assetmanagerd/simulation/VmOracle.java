@@ -20,7 +20,9 @@ import java.util.Set;
  * and what callers were told.
  */
 final class VmOracle {
-  private final int keep;
+  static final int DEFAULT_KEEP = 2;
+
+ private final int keep;
   private final Map<String, Moment> contents = new HashMap<>();
   private final Set<String> checkpoints = new HashSet<>();
 
@@ -102,8 +104,8 @@ final class VmOracle {
 
   /** The saves that rule 6 protects, once all are durable. */
   List<String> retained() {
-    return history.stream()
-        .filter(id -> checkpoints.contains(id) || history.indexOf(id) >= history.size() - keep)
+    List<String> newest = history.subList(Math.max(0, history.size() - keep), history.size());
+    return history.stream().filter(id -> checkpoints.contains(id) || newest.contains(id))
         .toList();
   }
 

@@ -40,17 +40,27 @@ class VmSimulationTest {
     steps.addAll(new MistakeSteps(script, vm, vm.calls).all());
     steps.addAll(new OperatorSteps(script, vm, vm.calls).all());
 
-    steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
+    steps.addAll(new SpaceSteps(script, vm).all());
+ steps.addAll(new LateSteps(script, vm, vm.calls).all());
+steps.addAll(new ForkSteps(script, vm).all());
 
-    script.play(new Step("create the VM", vm::begin));
+ steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
+
+    
+Step progress = new Step("check progress", vm::checkProgress);
+ vm.startHosts();
+ script.play(new Step("create the VM", vm::create));
     for (Step step : script.shuffled(steps)) {
-
-      faults.disturb();
+ faults.disturb();
       if (script.oneIn(4)) {
         script.play(new Step("save", () -> vm.save(vm.pause().setRelease(script.oneIn(3)))));
       }
       script.play(step);
+      if (script.oneIn(8)) {
+        script.play(progress);
+      }
     }
+    script.play(progress);
     script.play(new Step("read all retained saves", vm::end));
   }
 }
