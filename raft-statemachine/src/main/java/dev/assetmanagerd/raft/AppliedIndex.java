@@ -33,12 +33,11 @@ final class AppliedIndex {
     return index;
   }
 
-  /** Whether a caller waits for an index. */
   synchronized boolean isAwaited() {
     return !waiters.isEmpty();
   }
 
-  /** Sets what runs when a caller begins to wait. */
+  /** Sets the task that runs whenever a caller starts waiting for an index. */
   void onAwaited(Runnable task) {
     onAwaited = task;
   }

@@ -31,12 +31,12 @@ import org.slf4j.LoggerFactory;
 final class ApplyThread {
   private static final Logger LOG = LoggerFactory.getLogger(ApplyThread.class);
 
-  /** Bounds of what waits; submitting blocks beyond them, which slows Ratis's updater, not Raft. */
+  /** Queue limit. A full queue blocks Ratis's state machine updater, but not replication. */
   private static final int QUEUE_ENTRIES_MAX = 4096;
 
   /**
-   * As bytes of the log; decoded, and with its outcome, an entry is several times as large. Without
-   * this bound, a node that reads a long log runs out of heap.
+   * Queue limit in encoded bytes, so that replaying a long log does not exhaust the heap. A decoded
+   * entry with its outcomes is several times as large.
    */
   private static final long QUEUE_BYTES_MAX = 16L << 20;
 
@@ -48,7 +48,7 @@ final class ApplyThread {
   private static final long BATCH_BYTES_MAX = 8L << 20;
   private static final long JOIN_SECONDS = 30;
 
-  /** How long entries that nobody here waits for may gather, so that they share a transaction. */
+  /** How long to delay entries that no local caller awaits, so that they share a transaction. */
   private static final long GATHER_MILLIS = 10;
 
   private static final int GATHER_ENTRIES_MAX = 256;
@@ -89,7 +89,7 @@ final class ApplyThread {
   private volatile RegistryTimings timings = RegistryTimings.none();
 
   /**
-   * @param onFailure told once, on the applying thread
+   * @param onFailure called once, on the apply thread, if applying fails
    */
   ApplyThread(AppliedIndex applied, Checks checks, Consumer<Throwable> onFailure) {
     this.applied = applied;
@@ -98,7 +98,6 @@ final class ApplyThread {
     applied.onAwaited(this::hurry);
   }
 
-  /** Sets the receiver of the durations of transactions. */
   void timings(RegistryTimings reported) {
     timings = reported;
   }
@@ -113,7 +112,7 @@ final class ApplyThread {
     return formatLevel;
   }
 
-  /** Starts, or starts again after {@link #pause}, on a database that stands at {@code from}. */
+  /** Starts or resumes applying to a database whose last applied entry is {@code from}. */
   synchronized void start(RegistryWriter writer, LogPosition from) {
     if (state != State.PAUSED) {
       throw new IllegalStateException("cannot start applying: " + state);
@@ -157,7 +156,7 @@ final class ApplyThread {
         case FAILED ->
             throw new IllegalStateException("applying has failed; nothing more is applied");
         case PAUSED, CLOSED -> {
-          // below, outside the lock
+          // completed below, outside the lock
         }
       }
     }
@@ -169,7 +168,7 @@ final class ApplyThread {
     stop(State.PAUSED);
   }
 
-  /** Stops for good. */
+  /** Stops permanently, unlike {@link #pause}. */
   void close() {
     stop(State.CLOSED);
   }
@@ -231,7 +230,7 @@ final class ApplyThread {
         apply(writer, batch);
         batch.clear();
       }
-    } catch (Throwable failure) { // whatever it is, applying must not go on
+    } catch (Throwable failure) { // applying more could make this replica diverge
       fail(failure, batch);
     }
   }
@@ -259,7 +258,7 @@ final class ApplyThread {
       commandCount += next.entry() == null ? 0 : next.entry().getCommandsCount();
       batch.add(next);
       if (checkId(next) != null) {
-        break; // what is checked is the registry at this entry
+        break; // a replica check must see the registry exactly at this entry
       }
     }
     hurried = !queue.isEmpty();
@@ -298,7 +297,7 @@ final class ApplyThread {
                 changes -> history.add(index, changes), () -> history.beginAfter(index));
       }
       commandCount += results.size();
-      // What nobody here waits for may be large, and a follower that catches up has much of it.
+      // Keep only outcomes that a local caller awaits, to save memory while catching up.
       outcomes.add(committed.proposal() == null ? List.of() : results);
     }
     writer.commit(last);

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  * moment before it was committed.
  */
 final class ClockSkew {
-  /** This and the time between two calls of {@link #poll} are the largest possible error. */
+  /**
+   * The maximum staleness at which skew is measured. The measurement error is at most this plus the
+   * polling interval.
+   */
   private static final Duration FRESH = Duration.ofSeconds(1);
 
   private record Seen(long index, long leaderMillis, long ownMillis) {}
@@ -27,13 +30,13 @@ final class ClockSkew {
   private volatile @Nullable Seen latest;
   private volatile OptionalLong skew = OptionalLong.empty();
 
-  /** Entries after this index were made a moment ago. Used by {@link #poll} only. */
+  /** Entries after this index are recent enough to measure skew. Used only by {@link #poll}. */
   private long caughtUpWith = Long.MAX_VALUE;
 
   /**
    * @param leading whether this node leads
    * @param applied index of the last entry applied here
-   * @param staleness how long ago this node was up to date at the latest
+   * @param staleness an upper bound on the time since this node was last up to date
    * @param wallMillis this node's clock
    */
   ClockSkew(

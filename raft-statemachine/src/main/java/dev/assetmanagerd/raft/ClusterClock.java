@@ -8,15 +8,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves the cluster clock on an idle leader, by appending an empty entry after a second without
- * entries. If no lease, session or reservation can expire, it does so after three seconds, of which
- * the clock counts two; that is enough to measure how long assets are idle.
+ * Advances cluster time on an idle leader by appending an empty log entry every second.
+ *
+ * <p>If no lease, session or reservation can expire, the interval is three seconds. Cluster time
+ * then advances only two seconds per entry, which is accurate enough for finding unused assets.
  */
 final class ClusterClock {
   /** Shortest time between two ticks. */
   static final long TICK_MILLIS = 1_000;
 
-  /** The same while only idleness is measured. */
+  /** Time between ticks when cluster time is needed only for finding unused assets. */
   static final long SLOW_TICK_MILLIS = 3_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(ClusterClock.class);

@@ -1,9 +1,8 @@
 package dev.assetmanagerd.raft;
 
 /**
- * Identifies a cluster and its generation. Nodes ignore messages about another one.
+ * Identifies a cluster and its lineage. Nodes ignore messages meant for any other.
  *
- * @param clusterId name of the cluster
- * @param lineage its generation, see {@link RaftNode#lineage}; may be empty
+ * @param lineage see {@link RaftNode#lineage}; may be empty
  */
 public record ClusterName(String clusterId, String lineage) {}

@@ -33,9 +33,7 @@ public final class ClusterUnavailableException extends RuntimeException {
     this.retryAfter = RETRY_AFTER;
   }
 
-  /**
-   * For calls of which nothing was done. Has no stack trace, because there may be many of these.
-   */
+  /** Reports a call that had no effect. Omits the stack trace, to stay cheap under overload. */
   ClusterUnavailableException(Reason reason, String message, Duration retryAfter) {
     super(message, null, false, false);
     this.reason = reason;

@@ -30,7 +30,7 @@ final class Departure {
   private volatile long heardNanos;
 
   /**
-   * @param cluster only a leader of this cluster is believed
+   * @param cluster answers from the leader of any other cluster are ignored
    * @param waiting whether this node has never been a member, so that it cannot have been removed
    * @param onRemoved called, at least once, when the leader says that this node is not a member
    * @param timeout time without a leader before the first question, and between questions
@@ -53,7 +53,7 @@ final class Departure {
     this.heardNanos = nanoTime.getAsLong();
   }
 
-  /** Call this regularly. Returns at once. */
+  /** Starts a membership check if one is due. Call this regularly; it does not block. */
   void poll() {
     long now = nanoTime.getAsLong();
     long elapsedMillis = raft.millisSinceLeader();
@@ -79,7 +79,7 @@ final class Departure {
             .anyMatch(peer -> peer.getId().equals(raft.selfId()));
   }
 
-  /** Asks the members one after the other, until one knows. Never fails. */
+  /** Asks each member in order whether this node was removed. Yields false if none answers. */
   synchronized CompletableFuture<Boolean> ask() {
     if (waiting.getAsBoolean()) {
       return CompletableFuture.completedFuture(false);

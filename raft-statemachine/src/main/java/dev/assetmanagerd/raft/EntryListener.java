@@ -2,11 +2,11 @@ package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.log.v1.LogEntry;
 
-/** Told of the entries that this node proposes as leader. */
+/** Receives the log entries that this node proposed as leader, once they are applied. */
 public interface EntryListener {
   /**
-   * An entry is applied here. Called before its outcomes are returned, concurrently and in any
-   * order, on threads that must not be blocked.
+   * Reports that this node has applied an entry. Called before its outcomes are returned,
+   * concurrently and in any order, on threads that must not be blocked.
    *
    * @param index log index of the entry
    */

@@ -5,8 +5,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells how old this node's registry may be. A follower regularly notes the leader's commit index.
- * Once that index is applied, the registry is as fresh as the note. Thread-safe.
+ * Estimates how stale this node's registry is. A follower regularly samples the leader's commit
+ * index. Once that index is applied, the registry is at least as recent as the sample. Thread-safe.
  */
 final class Freshness {
   private static final Duration NEVER = Duration.ofDays(365 * 100);
@@ -29,7 +29,7 @@ final class Freshness {
     this.clock = clock;
   }
 
-  /** Call this a few times a second and before every answer. */
+  /** Samples the leader's commit index. Call this a few times a second. */
   synchronized void observe() {
     long now = clock.getAsLong();
     Announced latest = latest(now);
@@ -67,10 +67,10 @@ final class Freshness {
       long age = leaderReads.nanosSinceConfirmed();
       return age < 0 ? null : new Announced(raft.commitIndex(), now - age);
     }
-    // Ratis notes a message's time before its commit index, and again after a write to the log. So
-    // the index may be one heartbeat older than the time.
+    // Ratis records a message's time before its commit index, and again after a write to the log.
+    // So the index may be one heartbeat older than the time.
     long elapsed = TimeUnit.MILLISECONDS.toNanos(raft.millisSinceLeader());
-    // Ratis's clock stands still during a suspension.
+    // Ratis's clock stops while the machine is suspended.
     return elapsed < 0 || clock.jumpedSince(now - elapsed - ROUNDING_NANOS)
         ? null
         : new Announced(raft.announcedCommitIndex(), now - elapsed);

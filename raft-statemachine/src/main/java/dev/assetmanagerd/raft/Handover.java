@@ -39,7 +39,7 @@ final class Handover {
   private final AtomicInteger underWay = new AtomicInteger();
 
   /**
-   * @param settle how long after a transfer an election may still follow from it
+   * @param settle how long a transfer can still trigger an election after it has ended
    */
   Handover(
       RaftServer server,
@@ -75,7 +75,7 @@ final class Handover {
     return request(target, timeout);
   }
 
-  /** Best effort. If nobody takes over, the others elect a leader after this node has stopped. */
+  /** Tries to transfer leadership before shutdown. If that fails, a normal election follows. */
   void beforeStop() {
     if (!division.getInfo().isLeader() || division.getRaftConf().getCurrentPeers().size() < 2) {
       return;
@@ -96,8 +96,8 @@ final class Handover {
   }
 
   private CompletableFuture<Void> ask(RaftPeerId target, Duration timeout) {
-    // Voters also vote for a member that was told to take over while they hear this leader. So this
-    // leader's lease is no proof until the transfer has settled.
+    // During a transfer, voters vote for the target even though they still hear this leader. The
+    // leader lease therefore cannot be trusted until the transfer has settled.
     underWay.incrementAndGet();
     leaderReads.suspendLease(true);
     LOG.info("handing leadership over to {}", target);

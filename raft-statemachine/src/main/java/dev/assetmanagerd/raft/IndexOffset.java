@@ -10,18 +10,18 @@ import java.util.OptionalLong;
  *
  * <p>The log continues at the end of the backup, so it repeats indexes that clients got from the
  * lost cluster. With a random offset, those are far from all new ones, even if one backup is
- * restored twice. The first leader stores the offset with the first notes of {@link MemberWatch}.
- * So a cluster that an older program restored has none, and its clients' positions stay valid.
- * Thread-safe.
+ * restored twice. The first leader stores the offset with the initial member records of {@link
+ * MemberWatch}. So a cluster that an older program restored has none, and its clients' positions
+ * stay valid. Thread-safe.
  */
 public final class IndexOffset {
   /** No log is this long, and no offset except 0 is smaller. */
   public static final long MIN = 1_000_000_000_000L;
 
-  /** JavaScript has exact numbers up to this. */
+  /** Keeps indexes within the range of integers that JavaScript represents exactly. */
   private static final long MAX = 9_000 * MIN;
 
-  /** Leaves the log index readable in the last digits. */
+  /** Offsets are multiples of this, so the real log index stays readable in the last digits. */
   private static final long STEP = 1_000_000_000L;
 
   private final String lineage;
@@ -38,19 +38,21 @@ public final class IndexOffset {
     return lineage.startsWith("restored-");
   }
 
-  /** Returns the note of a new offset. */
+  /** Picks a random offset, and encodes it for storage among the member records. */
   static String newNote(String lineage) {
     return lineage + "+" + STEP * new SecureRandom().nextLong(MIN / STEP, MAX / STEP);
   }
 
-  /** Returns all notes of one generation. */
+  /** Returns the member records of one lineage, including the one that holds the offset. */
   static List<String> notes(RegistryView view, String lineage) {
     return view.formatLevel() < 3
         ? List.of()
         : view.notedMembers().stream().filter(note -> note.startsWith(lineage)).toList();
   }
 
-  /** Returns the offset. Empty until this node has applied the first notes after a restore. */
+  /**
+   * Returns the offset. After a restore, it is empty until the initial member records are applied.
+   */
   public OptionalLong get() {
     if (known.isEmpty()) {
       List<String> all = node.query(view -> notes(view, lineage));

@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows the members in this node's log: notes when this node becomes a member, and tells the link
- * about the others. Thread-safe.
+ * Tracks the membership in this node's log. Records on disk when this node becomes a member, and
+ * passes the other members' addresses to the {@link PeerLink}. Thread-safe.
  */
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
@@ -49,7 +49,7 @@ final class KnownMembers {
     return others().stream().collect(toMap(PeerSpec::id, PeerSpec::raftAddress));
   }
 
-  /** Tells the link about the members, as soon as they are in the log. */
+  /** Updates the {@link PeerLink} from the latest configuration in the log, committed or not. */
   synchronized void refresh() {
     recordOwnMembership();
     List<PeerSpec> others = others();
@@ -59,7 +59,10 @@ final class KnownMembers {
     }
   }
 
-  /** The configuration must name this node, because a snapshot may be older than its admission. */
+  /**
+   * Marks this node as a member once a configuration lists it. Receiving a Raft snapshot is not
+   * enough, because the snapshot may predate the node's admission.
+   */
   private void recordOwnMembership() {
     if (directory.waitsToBeAdded()
         && membership.current().addedSince(directory.joinedBehind(), self)) {

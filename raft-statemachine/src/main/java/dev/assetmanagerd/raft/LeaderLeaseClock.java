@@ -11,10 +11,12 @@ import java.util.function.LongSupplier;
  * each forward jump of the wall clock. A wall clock that is set can only shorten a lease.
  */
 final class LeaderLeaseClock implements LongSupplier {
-  /** Smaller differences come from rounding. The lease has a larger margin. */
+  /**
+   * Smaller differences between the clocks are rounding errors, which the lease's margin covers.
+   */
   private static final long JUMP_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** Too short to overflow. */
+  /** Caps a wall clock jump so that it cannot overflow in nanoseconds. */
   private static final long JUMP_MILLIS_MAX = TimeUnit.DAYS.toMillis(365);
 
   private final LongSupplier monotonicNanos;
@@ -47,7 +49,7 @@ final class LeaderLeaseClock implements LongSupplier {
     return nanos + jumpedNanos;
   }
 
-  /** Whether this clock has jumped, or was made, at or after a time of its own. */
+  /** Whether this clock has jumped or was created since it showed {@code nanos}. */
   synchronized boolean jumpedSince(long nanos) {
     return lastJumpNanos - nanos >= 0;
   }

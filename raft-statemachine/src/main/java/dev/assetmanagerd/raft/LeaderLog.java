@@ -110,8 +110,8 @@ final class LeaderLog {
   }
 
   /**
-   * Followers learn that an entry is committed from the next one. This tells them in case there is
-   * none.
+   * Schedules a heartbeat with the commit index. Followers normally learn of a commit from the next
+   * entry, but an idle leader sends none.
    */
   private void announceSoon() {
     if (announcing.compareAndSet(false, true)) {

@@ -36,15 +36,15 @@ import java.util.concurrent.Executor;
  * <p>Thread-safe.
  */
 final class LeaderReads {
-  /** A request that the lease could not answer. */
+  /** A read that waits for a majority to confirm the leader, because the lease did not cover it. */
   private record Waiter(long askedNanos, CompletableFuture<Long> index) {}
 
   /** Length of the lease, as a part of timeout.min. An {@link EarlyElection} has to wait it out. */
   private static final double LEASE_RATIO = 0.36;
 
   /**
-   * Voters use their own {@code timeout.min}, which the leader does not know. While a longer one is
-   * rolled out, some voters still have the default, which is this.
+   * Caps the election timeout that the lease is based on at its default. While a longer timeout is
+   * being rolled out, some voters still use the default, and the leader cannot tell.
    */
   private static final Duration TIMEOUT_TRUSTED_MAX = Duration.ofSeconds(1);
 
@@ -171,7 +171,7 @@ final class LeaderReads {
       waiters.add(waiter);
     }
     evidence.triggerHeartbeats();
-    // A proof may have come between the first check and the queueing.
+    // A majority may have answered between the first check and the queueing.
     evaluate();
     return waiter.index();
   }
@@ -193,7 +193,7 @@ final class LeaderReads {
           long index = confirmed(waiter.askedNanos(), Long.MAX_VALUE);
           if (index < 0) {
             evidence.triggerHeartbeatsBefore(waiter.askedNanos());
-            break; // the others asked later
+            break; // the remaining reads started later, so they are not confirmed either
           }
           all.remove();
           completions.add(() -> waiter.index().complete(index));

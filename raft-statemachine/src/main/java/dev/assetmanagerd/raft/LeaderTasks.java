@@ -3,7 +3,7 @@ package dev.assetmanagerd.raft;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
 import java.util.function.ObjLongConsumer;
 
-/** Periodic tasks of the leader: move the cluster clock, end expired leases, note the members. */
+/** The leader's periodic tasks: advance cluster time, expire leases and record active members. */
 final class LeaderTasks {
   private static final long CLOCK_MILLIS = 100;
   private static final long MEMBER_WATCH_MILLIS = 1_000;

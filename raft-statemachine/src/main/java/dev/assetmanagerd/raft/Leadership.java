@@ -24,7 +24,7 @@ final class Leadership implements AutoCloseable {
   private final ExecutorService thread =
       Executors.newSingleThreadExecutor(Threads.named("raft-leadership"));
 
-  /** Used on that thread only. */
+  /** Whether the listener believes that this node leads. Used only on the listener's thread. */
   private boolean notified;
 
   Leadership(RaftView raft, AppliedIndex applied, LeadershipListener listener) {

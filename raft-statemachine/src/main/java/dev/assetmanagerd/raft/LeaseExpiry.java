@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
  */
 final class LeaseExpiry {
   /**
-   * Most leases that one entry ends, unless one session has more. That takes a few milliseconds.
+   * The maximum number of leases that one entry expires, unless a single session has more. A batch
+   * takes a few milliseconds to apply.
    */
   static final int BATCH = 250;
 
@@ -75,9 +76,7 @@ final class LeaseExpiry {
     }
   }
 
-  /**
-   * Continues at once if there are more. After a failure, the next call of {@link #poll} continues.
-   */
+  /** Sends the next batch if more leases have expired. After a failure, {@link #poll} retries. */
   private void ended(@Nullable ProposeResponse response, @Nullable Throwable failure) {
     inFlight.set(false);
     if (failure != null) {

@@ -82,8 +82,8 @@ final class LiveRegistry implements AutoCloseable {
   }
 
   /**
-   * How much the registry has; see {@link RegistryDatabase#totals}. Events count from the first
-   * opening of a database.
+   * Returns {@link RegistryDatabase#totals}, with event counts that survive the installation of a
+   * Raft snapshot.
    */
   RegistryTotals totals() {
     return using(

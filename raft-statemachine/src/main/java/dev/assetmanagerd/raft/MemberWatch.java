@@ -20,12 +20,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notes in the registry which members have taken part. Runs on the leader.
+ * Records in the registry which members have participated in Raft. Runs on the leader.
  *
- * <p>A node that lost its data and was restored from a backup a second time has the same directory
- * as after the first restore, although it has voted and acknowledged entries since. This note tells
- * the two apart. It includes the cluster's generation, because a restored registry has the notes of
- * the former one. A member is noted about a second after it first acknowledged an entry.
+ * <p>A node that is restored from the same backup twice looks the same both times, although it has
+ * forgotten the votes and entries from in between. The record reveals this. It includes the
+ * lineage, because a restored registry still has the previous cluster's records. A member is
+ * recorded about a second after it first acknowledges an entry.
  */
 final class MemberWatch {
   private static final Logger LOG = LoggerFactory.getLogger(MemberWatch.class);
@@ -43,7 +43,6 @@ final class MemberWatch {
   private volatile boolean polledAsLeader;
 
   /**
-   * @param lineage the cluster's generation
    * @param leading whether this node leads, and has committed an entry of its own term
    * @param heard the members that have acknowledged an entry of this leader, and the leader
    * @param registry queries this node's registry
@@ -70,7 +69,7 @@ final class MemberWatch {
     }
   }
 
-  /** Notes members that are not noted yet. Call this about once a second. */
+  /** Records any active members that are not yet recorded. Call this about once a second. */
   void poll() {
     if (!leading.getAsBoolean() || !inFlight.compareAndSet(false, true)) {
       return;
@@ -110,12 +109,12 @@ final class MemberWatch {
     return notes;
   }
 
-  /** Node ids cannot contain a slash. */
+  /** Builds a member's record. It is unambiguous because node ids cannot contain a slash. */
   private static String note(String lineage, String id) {
     return lineage + "/" + id;
   }
 
-  /** The noted members of a generation; empty while the registry's format level has no notes. */
+  /** Returns the recorded members of a lineage; empty below format level 3. */
   static List<String> noted(RegistryView view, String lineage) {
     String prefix = note(lineage, "");
     return view.formatLevel() < 3
@@ -126,7 +125,7 @@ final class MemberWatch {
             .toList();
   }
 
-  /** Empty while the registry's format level has no notes; the level is raised first. */
+  /** Returns the records that the registry still lacks; empty below format level 3. */
   private Set<String> unnoted(RegistryView view, Set<String> present) {
     if (view.formatLevel() < 3) {
       return Set.of();

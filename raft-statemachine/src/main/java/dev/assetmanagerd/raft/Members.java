@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A configuration of Raft.
+ * The members in one Raft configuration.
  *
  * @param all ordered by id; during a change, the members of the old and of the new configuration
  * @param index of the log entry with this configuration; -1 for the one that a node starts with
@@ -28,21 +28,19 @@ public record Members(List<Member> all, long index, boolean settled) {
         settled);
   }
 
-  /** The member with this id. */
   public Optional<Member> find(String id) {
     return all.stream().filter(member -> member.id().equals(id)).findFirst();
   }
 
   /**
-   * Whether a configuration newer than a log index has this node.
+   * Whether this configuration lists the node and is newer than a given log index.
    *
-   * @param behind the index; -1 for any configuration in the log
+   * @param behind that index; -1 to accept any configuration from the log
    */
   boolean addedSince(long behind, String id) {
     return index >= 0 && index > behind && find(id).isPresent();
   }
 
-  /** The members that vote. */
   public List<Member> voters() {
     return all.stream().filter(Member::voter).toList();
   }

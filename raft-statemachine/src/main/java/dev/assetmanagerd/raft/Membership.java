@@ -27,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cluster's members, and changes of them.
+ * Reads and changes the cluster's membership.
  *
  * <p>The members are Raft's configuration. A change needs the majorities of both the old and the
  * new members (joint consensus). It names the members that it starts from, and is refused if they
@@ -135,7 +135,7 @@ public final class Membership {
     return raft.commitIndex();
   }
 
-  /** How far a member is. Only meaningful on the leader. */
+  /** Returns a member's replication progress. Only meaningful on the leader. */
   public MemberProgress progress(String id) {
     RaftPeerId member = RaftPeerId.valueOf(id);
     return id.equals(raft.self())

@@ -23,7 +23,7 @@ public interface PeerLink {
 
   /**
    * Asks any node whether the cluster has a member of that id. The node asks its leader. Fails if
-   * there is no answer from a leader of this cluster and generation.
+   * there is no answer from a leader of this cluster and lineage.
    */
   CompletableFuture<Boolean> isMember(
       String nodeId, ClusterName cluster, String memberId, Deadline deadline);

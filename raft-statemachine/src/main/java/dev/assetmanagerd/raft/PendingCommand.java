@@ -59,7 +59,10 @@ final class PendingCommand {
     return state.compareAndSet(State.WAITING, State.SENT);
   }
 
-  /** The command was certainly not proposed, and waits again. Returns false if it has expired. */
+  /**
+   * Marks the command for a retry after it was certainly not proposed. Returns false if its
+   * deadline has passed.
+   */
   boolean markWaiting() {
     return state.compareAndSet(State.SENT, State.WAITING);
   }
@@ -90,7 +93,7 @@ final class PendingCommand {
     future.completeExceptionally(failure);
   }
 
-  /** The cause of a failed future of this class. */
+  /** Returns the exception with which a command's future failed. */
   static RuntimeException failureOf(CompletableFuture<Committed> failed) {
     try {
       var unexpected = failed.join();

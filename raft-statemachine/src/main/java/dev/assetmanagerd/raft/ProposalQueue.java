@@ -20,8 +20,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes commands to the leader, wherever it is: into the log when this node leads, over the {@link
- * PeerLink} when another one does.
+ * Batches commands and sends them to the leader, which is either this node or one reached through
+ * the {@link PeerLink}.
  *
  * <pre>
  *   propose ──► waiting ──► batch in flight ──► outcome, or unknown
@@ -29,11 +29,11 @@ import org.jspecify.annotations.Nullable;
  *                  └── not proposed: again after a while
  * </pre>
  *
- * <p>A command that finds no batch in flight goes at once, alone; what arrives meanwhile shares the
- * next one. That one does not wait if it is full, or if the last one is slow or went to another
- * leader. What was certainly not proposed is tried again until its deadline; what may have been is
- * never tried again here, for only the caller knows whether that would be right. Every future ends
- * by its deadline.
+ * <p>A command is sent immediately if no batch is in flight. Otherwise it joins the next batch,
+ * which is sent early if it is full, or if the previous batch is slow or went to another leader.
+ * Commands that were certainly not proposed are retried until their deadline. Commands with an
+ * unknown outcome are never retried, because only the caller knows whether that is safe. Every
+ * future completes by its deadline.
  *
  * <p>Thread-safe.
  */
@@ -46,18 +46,18 @@ final class ProposalQueue {
   static final int WAITING_COMMANDS_MAX = 8192;
   static final long WAITING_BYTES_MAX = 32L << 20;
 
-  /** Batches in flight to one leader, if they are full or slow. */
+  /** The maximum number of batches in flight to one leader. */
   private static final int IN_FLIGHT_MAX = 4;
 
   /**
-   * How long a batch holds back the next one. An entry costs much more than a command, so waiting
-   * for a larger batch pays, but not behind a batch that may be lost.
+   * How long a batch in flight may delay the next one. Waiting makes batches larger and so cheaper
+   * per command, but the batch in flight may have been lost.
    */
   private static final long SLOW_MILLIS = 50;
 
   private static final Backoff BACKOFF = Backoff.ofMillis(5, 200);
 
-  /** How long a batch whose commands have all expired may still occupy its place. */
+  /** How long a batch still counts as in flight after all its deadlines have passed. */
   private static final long GRACE_MILLIS = 1_000;
 
   private record Flight(@Nullable String leader, long sentNanos) {}
@@ -80,9 +80,9 @@ final class ProposalQueue {
   private boolean closed;
 
   /**
-   * @param executor where waiting batches are sent from: an append may wait for one of Ratis's
-   *     locks, and the timer thread must not
-   * @param shedding decides which new work of this node's callers is refused
+   * @param executor sends delayed batches, because an append may block on a Ratis lock and the
+   *     timer thread must not
+   * @param shedding decides which commands to reject under overload
    */
   ProposalQueue(
       RaftView raft,
@@ -99,7 +99,9 @@ final class ProposalQueue {
     this.timers = timers;
   }
 
-  /** Fails with {@link ClusterUnavailableException}. */
+  /**
+   * Queues a command for the leader. The future may fail with {@link ClusterUnavailableException}.
+   */
   CompletableFuture<Committed> propose(Command command, Deadline deadline) {
     ClusterUnavailableException refusal = shedding.refusal(command, deadline);
     if (refusal != null) {
@@ -111,8 +113,8 @@ final class ProposalQueue {
   }
 
   /**
-   * Commands from a follower that takes this node for the leader. Fails with {@link
-   * NotLeaderException} when it is not and nothing was proposed.
+   * Proposes commands that a follower has forwarded. Fails with {@link NotLeaderException} if this
+   * node is not the leader and nothing was proposed.
    */
   CompletableFuture<ProposeResponse> proposeHere(List<Command> commands, Deadline deadline) {
     List<CompletableFuture<Committed>> results = propose(commands, deadline, true);
@@ -120,7 +122,9 @@ final class ProposalQueue {
         .handle((done, failure) -> ProposalResults.combine(results, failure != null));
   }
 
-  /** The leader changed or became ready: what waits may go. */
+  /**
+   * Sends waiting commands without further back-off, because the leader changed or became ready.
+   */
   void wake() {
     synchronized (this) {
       failuresInARow = 0;
@@ -130,9 +134,8 @@ final class ProposalQueue {
   }
 
   /**
-   * Puts nothing more into this node's own log until {@link #resume}: an entry that is on its way
-   * when leadership moves has an unknown outcome. What comes meanwhile waits, and goes to the new
-   * leader as soon as there is one.
+   * Stops appending to this node's log until {@link #resume}, because an entry in flight during a
+   * leadership transfer would have an unknown outcome. New commands wait for the next leader.
    *
    * @return completes when nothing is in flight
    */
@@ -155,7 +158,7 @@ final class ProposalQueue {
     pump();
   }
 
-  /** Fails what is still in flight: Raft has ended, or the leader's answer finds nobody here. */
+  /** Fails the commands still in flight at shutdown, with an unknown outcome. */
   void closeInFlight() {
     List<List<PendingCommand>> left;
     synchronized (this) {
@@ -167,12 +170,12 @@ final class ProposalQueue {
     left.forEach(batch -> batch.forEach(pending -> pending.fail(failure)));
   }
 
-  /** Commands that wait to be sent, or were and have no outcome yet. */
+  /** Counts the commands that are queued or in flight. */
   synchronized int pending() {
     return waiting.size() + sent.keySet().stream().mapToInt(List::size).sum();
   }
 
-  /** Refuses what comes from now on and fails what waits. */
+  /** Fails all queued commands and rejects new ones. */
   void close() {
     List<PendingCommand> left;
     synchronized (this) {
@@ -204,7 +207,7 @@ final class ProposalQueue {
     return added.stream().map(PendingCommand::future).toList();
   }
 
-  /** All of them or none. */
+  /** Queues the commands and returns null, or queues none and returns the reason. */
   private synchronized @Nullable ClusterUnavailableException enqueue(List<PendingCommand> added) {
     if (closed) {
       return stopping();
@@ -259,7 +262,7 @@ final class ProposalQueue {
     }
   }
 
-  /** If the answer changes with time alone, this also schedules the next pump. */
+  /** Whether another batch may be sent now. If it is only too early, schedules another attempt. */
   private boolean maySend(@Nullable String leader) {
     int inFlight = 0;
     long waitMillis = 0;
@@ -323,7 +326,7 @@ final class ProposalQueue {
     return batch;
   }
 
-  /** Tries again in a while, should no event come first. Holds sending back until then. */
+  /** Suspends sending for a back-off period, or until {@link #wake} is called. */
   private void schedulePump() {
     if (pumpScheduled) {
       return;
@@ -352,7 +355,7 @@ final class ProposalQueue {
     } catch (RuntimeException e) {
       response = CompletableFuture.failedFuture(e);
     }
-    // The commands end by their deadlines whatever happens; this ends the batch.
+    // Each command has its own timeout. This one stops a lost batch from blocking later ones.
     var bounded =
         timers.bound(
             response,
@@ -364,7 +367,7 @@ final class ProposalQueue {
   private CompletableFuture<ProposeResponse> forward(
       List<Command> commands, String leader, Deadline deadline) {
     var request = ProposeRequest.newBuilder().addAllCommands(commands).build();
-    // A copy: the bound put on it must not complete a future that belongs to the link.
+    // Copied, because our timeout must not complete a future that the link owns.
     return link.propose(leader, request, deadline).copy();
   }
 
@@ -395,7 +398,7 @@ final class ProposalQueue {
     return closed;
   }
 
-  /** In front of what came later. */
+  /** Returns a batch to the front of the queue, keeping its order. */
   private void putBack(List<PendingCommand> batch) {
     for (int i = batch.size() - 1; i >= 0; i--) {
       PendingCommand pending = batch.get(i);

@@ -16,7 +16,7 @@ final class ProposalResults {
 
   private ProposalResults() {}
 
-  /** Whether nothing was proposed for certain, and another attempt may succeed. */
+  /** Whether the failure guarantees that nothing was proposed, and a retry may succeed. */
   static boolean isNotProposed(Throwable failure) {
     return failure instanceof NotLeaderException
         || (failure instanceof ClusterUnavailableException unavailable
@@ -38,7 +38,6 @@ final class ProposalResults {
     }
   }
 
-  /** Fails all commands of a batch. */
   static void fail(List<PendingCommand> batch, @Nullable Throwable failure) {
     ClusterUnavailableException reported =
         failure instanceof ClusterUnavailableException known

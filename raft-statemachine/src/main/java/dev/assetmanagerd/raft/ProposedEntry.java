@@ -60,7 +60,7 @@ final class ProposedEntry implements Message {
     appended = true;
   }
 
-  /** Call this just before the entry is applied. */
+  /** Records the commit time. Call this just before the entry is applied. */
   void markCommitted() {
     committedNanos = nanoClock.getAsLong();
   }

@@ -89,7 +89,7 @@ final class RaftEngine {
   private final Departure departure;
   private final String clusterId;
 
-  /** For reads; the applying thread has its own reference. */
+  /** Receives query durations. The apply thread has its own reference for writes. */
   volatile RegistryTimings timings = RegistryTimings.none();
 
   private volatile boolean wired;
@@ -316,7 +316,7 @@ final class RaftEngine {
     proposals.close();
   }
 
-  /** Stops taking part in the cluster. The process then exits. */
+  /** Stops participating in the cluster, which makes the process exit. */
   void fail(Throwable reason) {
     if (!stopping && terminated.complete(reason)) {
       if (reason instanceof RemovedException) {
@@ -328,9 +328,9 @@ final class RaftEngine {
   }
 
   /**
-   * Stops taking part, and marks the data as damaged, so that no restart uses them.
+   * Stops this node and marks its data as damaged, so that a restart does not use it.
    *
-   * @param reason for people
+   * @param reason shown to the operator
    */
   void quarantine(String reason) {
     Throwable failure = new IllegalStateException(reason);

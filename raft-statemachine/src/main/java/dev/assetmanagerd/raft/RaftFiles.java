@@ -18,7 +18,7 @@ import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
  */
 public record RaftFiles(long logBytes, long registryBytes, Optional<Snapshot> snapshot) {
   /**
-   * A snapshot.
+   * A Raft snapshot file.
    *
    * @param index the last log entry that it contains
    * @param sizeBytes size of its file
@@ -26,7 +26,7 @@ public record RaftFiles(long logBytes, long registryBytes, Optional<Snapshot> sn
    */
   public record Snapshot(long index, long sizeBytes, long modifiedMillis) {}
 
-  /** Lists a few directories, and reads no file. */
+  /** Measures the sizes from file metadata, without reading any contents. */
   static RaftFiles measure(Path log, Path registry, SnapshotFiles snapshots) throws IOException {
     long logBytes = 0;
     for (Path segment : DurableFiles.list(log, "log_*")) {

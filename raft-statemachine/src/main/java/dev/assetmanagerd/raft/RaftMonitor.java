@@ -31,7 +31,6 @@ public final class RaftMonitor {
         Math.max(REACHABLE_MIN.toMillis(), electionTimeoutMax.multipliedBy(2).toMillis());
   }
 
-  /** The state of Raft on this node. */
   public RaftState state() {
     boolean leading = engine.raft.leading();
     Members members = engine.membership.current();
@@ -98,12 +97,11 @@ public final class RaftMonitor {
     return engine.registry.totals();
   }
 
-  /** The metrics of Ratis. */
   public List<RatisMeasurement> ratis() {
     return ratis.read();
   }
 
-  /** Sets the receiver of durations of reads and writes. It replaces the former one. */
+  /** Replaces the listener that receives the durations of registry reads and writes. */
   public void timings(RegistryTimings timings) {
     engine.applyThread.timings(timings);
     engine.timings = timings;

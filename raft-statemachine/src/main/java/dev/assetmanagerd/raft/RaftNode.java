@@ -32,8 +32,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A member of the cluster: the replicated registry, and the calls of the other members and of the
- * operator.
+ * One member of the Raft cluster. Provides the replicated registry, and handles requests from other
+ * members and from operators.
  *
  * <p>Thread-safe. Futures complete on this node's callback threads, which must not be blocked.
  */
@@ -85,7 +85,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
 
   @Override
   public CompletableFuture<Committed> propose(Command command, Deadline deadline) {
-    // This node may be catching up with a cluster of a higher level.
+    // The cluster may already have a higher format level than this node has applied.
     return FormatLevels.losesMeaning(command, formatLevel())
         ? awaitLinearizable(deadline).thenCompose(caughtUp -> proposeFitted(command, deadline))
         : proposeFitted(command, deadline);
@@ -120,7 +120,6 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
     return engine.applyThread.history;
   }
 
-  /** Observes this node. */
   public RaftMonitor monitor() {
     return monitor;
   }
@@ -205,15 +204,15 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * The cluster's generation: empty if the cluster was never restored, otherwise named after the
-   * backup.
+   * The id of the cluster's history. Bootstrapping or restoring a backup starts a new lineage.
+   * Empty for a cluster that was bootstrapped before format level 3 and never restored.
    */
   public String lineage() {
     return engine.lineage;
   }
 
   /**
-   * The first members of the cluster, with the ids of their data directories, if this node is one
+   * The initial members of the cluster, with the ids of their data directories, if this node is one
    * of them; otherwise empty. See {@link Founding}.
    */
   public SortedMap<String, String> founders() {
@@ -241,8 +240,9 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * Whether this node founded its cluster, and the level has not been raised since. Programs that
-   * know only the first level record no founders, so a cluster of theirs is not new.
+   * Whether this node bootstrapped its cluster, and either has not restarted since or is still at
+   * the first format level. Versions that knew only that level recorded no initial members, so
+   * their clusters do not count as new.
    */
   public boolean isFounding() {
     return engine.founding || (!founders().isEmpty() && formatLevel() == FormatLevels.BASE);
@@ -254,8 +254,8 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * The generation of a data directory that was restored from a backup, if no node has started with
-   * it since.
+   * The lineage of a data directory that was restored from a backup, if no node has started with it
+   * since.
    *
    * @throws IOException if the marker of the restore cannot be read
    */
@@ -263,7 +263,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
     return DataDirectory.restoredLineage(dataDirectory);
   }
 
-  /** The members that this generation's registry has noted as having taken part. */
+  /** The members that the registry records as having participated in this lineage. */
   public List<String> takenPart() {
     return query(view -> MemberWatch.noted(view, lineage()));
   }
@@ -281,7 +281,6 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
     return engine.membership.current().peers();
   }
 
-  /** The members, and changes of them. */
   public Membership membership() {
     return engine.membership;
   }
@@ -363,7 +362,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * The hash of this node's registry that a command requested, or its progress.
+   * Returns this node's registry hash for a replica check, or the check's progress.
    *
    * @param checkId id of the request, from the command
    */
@@ -372,28 +371,27 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * Marks this node's data as damaged, so that no restart uses them, and {@linkplain #terminated
+   * Marks this node's data as damaged, so that no restart uses it, and {@linkplain #terminated
    * stops taking part}.
    *
-   * @param reason for people; not empty
+   * @param reason shown to the operator; not empty
    */
   public void quarantine(String reason) {
     engine.quarantine(reason);
   }
 
   /**
-   * Handles the news that this node is a member of another generation of its cluster.
+   * Handles a leader's report that this node belongs to another lineage of its cluster.
    *
-   * <p>If this node founded the present cluster alone, and is still its only member, its data had
-   * been lost. It must not answer from an empty registry, and so {@linkplain #terminated stops
-   * taking part}. Otherwise nothing happens.
+   * <p>If this node bootstrapped its current cluster alone and is still its only member, it must
+   * have lost its data. It then {@linkplain #terminated stops}, so that it does not answer from an
+   * empty registry. Otherwise the report is ignored.
    *
-   * <p>Nothing is recorded on disk: another cluster with the same name must not be able to make
-   * these data unusable. The node stops again if it is told again after a restart.
+   * <p>Nothing is recorded on disk, because an unrelated cluster with the same name must not be
+   * able to make this node's data unusable. After a restart, the next report stops the node again.
    *
-   * @param life the cluster and the generation that has this node as a member
-   * @param memberId the member's id
-   * @param leaderId the leader of that generation, which sent the news
+   * @param life the cluster and lineage that list this node as a member
+   * @param leaderId the leader that sent the report
    * @return whether this node stops
    */
   public boolean heardOfMembership(ClusterName life, String memberId, String leaderId) {

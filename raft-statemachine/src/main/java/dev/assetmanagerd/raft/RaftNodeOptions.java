@@ -23,11 +23,11 @@ import java.util.Optional;
  * @param electionTimeoutMax the longest time
  * @param snapshotThreshold entries after which the next snapshot is due
  * @param version of the program, for the status
- * @param writeWaitMax mean duration of commands above which new work is refused
+ * @param writeWaitMax mean command latency above which new work is refused
  * @param tls secures the connections between members; empty for plain TCP
  * @param joining set if a node without data is to be added to a cluster; then {@code peers} has
  *     only this node. Ignored once the node has data
- * @param founding set if a node without data founds a cluster with {@code peers}, and all their
+ * @param founding set if a node without data bootstraps a cluster with {@code peers}, and all their
  *     data directories are known. Ignored once the node has data
  */
 public record RaftNodeOptions(
@@ -51,8 +51,8 @@ public record RaftNodeOptions(
   }
 
   /**
-   * Options of a node that has data, or founds its cluster with {@code peers}. A founding node
-   * without {@link #founding} cannot be told from one that has lost its data.
+   * Creates options for a node that has data, or bootstraps a cluster with {@code peers}. Without
+   * {@link #founding}, a new node cannot be distinguished from one that has lost its data.
    */
   public RaftNodeOptions(
       String nodeId,
@@ -80,7 +80,7 @@ public record RaftNodeOptions(
         Optional.empty());
   }
 
-  /** Returns a copy with another limit of the mean duration of commands. */
+  /** Returns a copy that rejects new work once the mean command latency exceeds {@code most}. */
   public RaftNodeOptions writeWaitMax(Duration most) {
     return with(peers, most, tls, joining, founding);
   }
@@ -91,7 +91,7 @@ public record RaftNodeOptions(
   }
 
   /**
-   * Returns a copy that founds a cluster with these data directories.
+   * Returns a copy that bootstraps a cluster with these data directories.
    *
    * @throws IllegalArgumentException if they are not those of {@code peers}
    */
@@ -102,7 +102,7 @@ public record RaftNodeOptions(
     return with(peers, writeWaitMax, tls, Optional.empty(), Optional.of(all));
   }
 
-  /** Returns a copy that is to be added to a cluster. */
+  /** Returns a copy for a node that joins an existing cluster. */
   public RaftNodeOptions joining(Joining cluster) {
     return with(List.of(self()), writeWaitMax, tls, Optional.of(cluster), Optional.empty());
   }

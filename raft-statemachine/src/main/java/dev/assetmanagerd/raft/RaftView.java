@@ -122,10 +122,9 @@ final class RaftView {
   }
 
   /**
-   * The members that have been silent for longer than a time. On the leader, these are the members
-   * that do not answer. On another node, these are all other members if it hears from no leader.
-   *
-   * @param millis the time
+   * Returns the members not heard from within {@code millis}. On the leader, these are the ones
+   * that do not answer. Any other node returns all its peers if it hears no leader, and otherwise
+   * none.
    */
   Set<String> silent(long millis) {
     RoleInfoProto role = info().getRoleInfoProto();

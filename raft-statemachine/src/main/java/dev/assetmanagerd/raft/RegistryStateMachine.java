@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * The state machine that Ratis calls. It decodes committed entries and queues them for the {@link
  * ApplyThread}.
  *
- * <p>Ratis starts replaying behind {@link #getLatestSnapshot}, not behind the applied index. While
+ * <p>Ratis starts replaying after {@link #getLatestSnapshot}, not after the applied index. While
  * the server starts, that method therefore answers with the position of the live database; later
  * with real snapshot files, which is what Ratis sends to followers that lag.
  */
@@ -68,12 +68,12 @@ final class RegistryStateMachine extends BaseStateMachine {
 
     void membersChanged();
 
-    /** An entry that another node has made is to be applied here. */
+    /** Reports a committed entry that this process did not propose, before it is applied. */
     void entryFromOutside(long index, long wallTimeMillis);
   }
 
   /**
-   * @param timers of the node, to detect a pause that does not end
+   * @param timers used to detect a Raft snapshot installation that never finishes
    */
   RegistryStateMachine(
       LiveRegistry registry, ApplyThread applyThread, Events events, Timers timers) {
@@ -166,8 +166,9 @@ final class RegistryStateMachine extends BaseStateMachine {
   }
 
   /**
-   * The clock advance in an entry counts from the previous stamp of the same leadership. Stepping
-   * down is the one exception that does not leak a permit of Ratis's.
+   * Rejects an entry that was built in another term, because its cluster time reading is valid only
+   * in that term. The exception makes the leader step down; any other would leak a Ratis write
+   * permit.
    */
   private void requireSameTerm(ProposedEntry proposal) throws IOException {
     RaftServer.Division division = getServer().join().getDivision(getGroupId());
@@ -215,8 +216,8 @@ final class RegistryStateMachine extends BaseStateMachine {
   }
 
   /**
-   * For entries of Ratis's own. Ratis counts them as applied when this returns, whatever is still
-   * queued before them, so it must not return earlier.
+   * Advances the applied position over one of Ratis's internal entries. Blocks until all earlier
+   * entries are applied, because Ratis treats the entry as applied when this returns.
    */
   @Override
   public void notifyTermIndexUpdated(long term, long index) {
@@ -244,8 +245,8 @@ final class RegistryStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Called when a snapshot has been received in whole, right before Ratis puts it in its place. A
-   * second time in a row only where that has failed.
+   * Stops applying before Ratis installs a fully received snapshot. Ratis calls this twice in a row
+   * only if the first installation failed.
    */
   @Override
   public void pause() {

@@ -38,7 +38,6 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
   @GuardedBy("this")
   private @Nullable Check latest;
 
-  /** One check, and its result. */
   private static final class Check {
     final String id;
     final long index;
@@ -156,7 +155,7 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
     cancel();
   }
 
-  /** Pauses as long as the last part took to read. Stops if the check is cancelled. */
+  /** Limits hashing to half a core by sleeping as long as it has worked. Throws if cancelled. */
   private static final class Pace implements Runnable {
     private final Check check;
     private long resumedNanos = System.nanoTime();

@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>With a queue of fixed length, every command would wait for the whole queue during an overload,
  * and many callers would give up before they are served. So the limit of pending commands adapts,
- * like the congestion window of TCP. It grows while commands finish faster than the aim, and
- * shrinks while they are slower. Each step is the square root of the ratio, because the measured
- * commands started under the former limit, and full steps would oscillate.
+ * like the congestion window of TCP. It grows while commands finish faster than the target latency,
+ * and shrinks while they are slower. Each step is the square root of the ratio, because the
+ * measured commands started under the former limit, and full steps would oscillate.
  *
  * <p>Only commands that begin something may be refused: leases, build requests, uploads, imports,
  * and assets without an upload. Refusing a command that continues or ends something would cost
@@ -66,7 +66,7 @@ final class Shedding {
   @GuardedBy("this")
   private double bound = BOUND_MAX;
 
-  /** Commands that began earlier are not measured, because they waited for a leader. */
+  /** Commands that began before this time are not measured, because they waited for a leader. */
   @GuardedBy("this")
   private long measuredSince;
 
@@ -90,7 +90,7 @@ final class Shedding {
   private Duration retryAfter = RETRY_MIN;
 
   /**
-   * @param aim mean duration that commands may have, from their arrival to their outcome
+   * @param aim the target for the mean time from a command's arrival to its outcome
    */
   Shedding(Duration aim, LongSupplier nanoClock) {
     this.aimNanos = aim.toNanos();
@@ -129,7 +129,7 @@ final class Shedding {
     var unused = outcome.whenComplete((committed, failure) -> ended(begin));
   }
 
-  /** There is no leader, so the commands pending now are not measured. */
+  /** Excludes the pending commands from the latency measurement, because they await a leader. */
   synchronized void forget() {
     measuredSince = nanoClock.getAsLong();
   }

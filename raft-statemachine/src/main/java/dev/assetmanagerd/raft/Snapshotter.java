@@ -67,7 +67,7 @@ final class Snapshotter implements AutoCloseable {
 
   /** Starts a snapshot if one is due. Does not block. */
   void takeIfDue() {
-    // Each further member in the list waits for a few more entries.
+    // Stagger the members' snapshots by giving each a slightly higher threshold.
     List<Member> all = Membership.membersOf(raft.members()).all();
     int members = Math.max(1, all.size());
     long rank = all.stream().takeWhile(member -> !member.id().equals(raft.self())).count();

@@ -9,8 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Adds to an entry what only the leader can decide: ids, the wall time, the reading of the
- * cluster's clock, and the lowest format level that has all its commands. Thread-safe.
+ * Builds log entries, adding the values that only the leader may choose: ids, wall time, a cluster
+ * time reading, and the lowest format level that supports the commands. Thread-safe.
  *
  * <p>The reading is the time that this leadership has lasted. It is measured with the monotonic
  * clock of this process, from entry to entry, and counts at most {@link #ADVANCE_MILLIS_MAX}

@@ -20,6 +20,11 @@
  *       {@code RegistryTimings}.
  * </ul>
  *
+ * <p>One thread, {@code registry-applier}, writes the registry; queries run on the caller's thread.
+ * Futures complete on the {@code raft-callback} pool, and timeouts fire on {@code raft-timers};
+ * neither may be blocked. Raft snapshots, replica hashes, early elections and leadership
+ * notifications each have their own thread.
+ *
  * <p>The business rules are in {@link dev.assetmanagerd.registry}. This package knows neither HTTP,
  * environment variables nor blob storage.
  */

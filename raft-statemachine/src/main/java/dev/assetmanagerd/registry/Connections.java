@@ -13,7 +13,9 @@ import java.util.List;
 
 /** Opens connections to a registry file, with the settings for each purpose. */
 final class Connections {
-  /** The only writer just waits for a copy or a checkpoint. */
+  /**
+   * The writer's busy timeout. There is no other writer, so only a copy or checkpoint can block it.
+   */
   static final int WRITER_WAIT_MILLIS = 1_000;
 
   private Connections() {}

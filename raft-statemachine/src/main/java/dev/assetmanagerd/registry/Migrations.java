@@ -30,12 +30,11 @@ final class Migrations {
     return BaseSchema.STEPS.size() + level - FormatLevels.BASE;
   }
 
-  /** The registry's level. */
   int level() {
     return level(sql);
   }
 
-  /** The level, as a reading connection sees it. */
+  /** Reads the format level from SQLite's {@code user_version}. */
   static int level(Sql sql) {
     int version = Math.toIntExact(sql.integer("PRAGMA user_version"));
     return FormatLevels.BASE + Math.max(0, version - BaseSchema.STEPS.size());

@@ -30,7 +30,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe, except {@link #writer}. Only one process may open a file.
  */
 public final class RegistryDatabase implements AutoCloseable {
-  /** A try takes less than a millisecond, and most transactions take longer. */
+  /**
+   * How often to try opening a read transaction before the writer commits again. An attempt takes
+   * under a millisecond, which is faster than most writes.
+   */
   private static final int COUNT_TRIES = 100;
 
   private final Path file;
@@ -138,7 +141,8 @@ public final class RegistryDatabase implements AutoCloseable {
   }
 
   /**
-   * The counts of a snapshot, minus the changes that the writer had counted at the same position.
+   * Computes the counts at the time the database was opened, by counting now and subtracting the
+   * changes since.
    */
   private Tally.Counted countAtOpening() {
     for (int i = 0; i < COUNT_TRIES; i++) {

@@ -11,7 +11,6 @@ import java.time.Duration;
  * @param closeWait how long closing waits for current reads
  */
 record RegistryOptions(int readers, Duration readerWait, Duration closeWait) {
-  /** The limits of a node. */
   static final RegistryOptions DEFAULT =
       new RegistryOptions(8, Duration.ofSeconds(5), Duration.ofSeconds(10));
 

@@ -123,7 +123,10 @@ public final class RegistryView {
     return sql;
   }
 
-  /** For the queries of a feature. Like the objects below, it is valid as long as this view. */
+  /**
+   * Returns the context that query classes need. It, and the query objects returned by the methods
+   * below, are valid only as long as this view.
+   */
   public ReadContext context() {
     return new ReadContext(open(), formatLevel(), progress.clusterTimeMillis());
   }
@@ -156,7 +159,9 @@ public final class RegistryView {
     return new ErasureRows(open(), formatLevel(), clusterTimeMillis());
   }
 
-  /** The rejection that new assets would get for lack of room in a quota, if any. */
+  /**
+   * Returns the rejection that registering these assets would get for exceeding a quota, if any.
+   */
   public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
     EntryTime now = new EntryTime(0, clusterTimeMillis(), 0, formatLevel(), "", "");
     return Optional.ofNullable(new QuotaBook(context().sql()).refusal(owners, set, now));
@@ -174,7 +179,7 @@ public final class RegistryView {
     return new BuildRows(open());
   }
 
-  /** Searches and sums for the console. */
+  /** Returns the aggregate queries that the web console uses. */
   public Survey survey() {
     return new Survey(open());
   }
@@ -284,15 +289,13 @@ public final class RegistryView {
     return has(Feature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
   }
 
-  /**
-   * The ids of assets, deleted ones too, and of leases and sessions that begin and end like this.
-   */
+  /** Finds ids with this prefix and suffix among assets, deleted assets, leases and sessions. */
   public List<String> ids(String prefix, String suffix, int limit) {
     String deleted = !has(Feature.UNDELETE) ? "" : " UNION ALL SELECT id FROM deleted_assets";
     return open().list(IDS.formatted(deleted), row -> row.text(1), prefix, suffix, limit);
   }
 
-  /** Whether there is an asset with these bytes. */
+  /** Whether any asset has this checksum. */
   public boolean hasContent(String checksum) {
     return open().first(CHECKSUM, row -> true, checksum).isPresent();
   }
@@ -321,7 +324,7 @@ public final class RegistryView {
     return has(Feature.HOSTS) ? new LeaseHosts(open()).leasedAssets(host, limit) : List.of();
   }
 
-  /** An AVAILABLE asset with these bytes. */
+  /** Finds an AVAILABLE asset with this checksum. */
   public Optional<Asset> availableWith(String checksum) {
     return open()
         .first(AVAILABLE, row -> row.text(1), checksum, AssetStatus.ASSET_STATUS_AVAILABLE_VALUE)
@@ -340,9 +343,8 @@ public final class RegistryView {
   }
 
   /**
-   * The outcome of a command with this idempotency key if it would not be applied: the outcome of
-   * the first command, marked as replayed, or a rejection if the key was used for another request.
-   * Empty if the command would be applied.
+   * Looks up an idempotency key. Returns the original outcome, marked as replayed, or a rejection
+   * if the key was used for another request. Empty if the key is new.
    */
   public Optional<Outcome> reply(IdempotencyKey key) {
     return Optional.ofNullable(
@@ -410,7 +412,7 @@ public final class RegistryView {
         && !new QuotaRows(open()).about(caller, labels, formatLevel()).isEmpty();
   }
 
-  /** Number of objects. Reads large parts of the registry. */
+  /** Counts assets, leases and sessions. Reads large parts of the registry. */
   public RegistryCounts counts() {
     return new RegistryCounts(
         open().integer("SELECT count(*) FROM assets"),

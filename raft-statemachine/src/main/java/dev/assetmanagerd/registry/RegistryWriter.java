@@ -85,7 +85,7 @@ public final class RegistryWriter {
     return applier.tally().committed();
   }
 
-  /** What the entry that was applied last has changed; empty if it was too much to note. */
+  /** Returns the changes made by the last applied entry; empty if there were too many to record. */
   public Optional<List<Change>> changes() {
     return applier.changes().ofEntry();
   }

@@ -3,20 +3,19 @@ package dev.assetmanagerd.raft.data;
 import java.io.IOException;
 
 /**
- * A node's data on disk are damaged, incomplete or another node's, so the node must not take part.
- * Only a copy from the other members helps.
+ * A node's data is damaged, incomplete or belongs to another node. The node must be rebuilt from
+ * the other members before it can run.
  */
 final class DamagedException extends IOException {
   private static final long serialVersionUID = 1L;
 
   /**
-   * @param what is damaged, and how that was noticed
+   * @param what describes the damage and how it was detected
    */
   DamagedException(String what) {
     super(what + ". " + REMEDY);
   }
 
-  /** As above, with the exception that revealed it. */
   DamagedException(String what, Throwable cause) {
     super(what + ". " + REMEDY, cause);
   }

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * node that lost acknowledged entries could help to elect a leader that never had them.
  */
 final class DirectoryCheck {
-  /** Comparing the indexes of a larger registry would hold up the start. */
+  /** Larger registries skip the check of SQLite's indexes, which would delay startup. */
   private static final long FULL_CHECK_BYTES = 64 << 20;
 
   private static final Logger LOG = LoggerFactory.getLogger(DirectoryCheck.class);
@@ -50,7 +50,7 @@ final class DirectoryCheck {
   }
 
   /**
-   * Checks everything, and repairs what a crash may have left if the rest of the data tells how.
+   * Checks the votes, snapshots, registry and log, and repairs crash damage where that is safe.
    *
    * @return whether there are entries, applied or not, beyond those of a backup
    * @throws DamagedException if data are damaged or missing
@@ -65,7 +65,7 @@ final class DirectoryCheck {
     checkConnected(log, applied.index(), snapshot.index());
     checkMembers(log, reached);
     raiseTerm(term, Math.max(log.lastTerm(), Math.max(applied.term(), snapshot.term())));
-    // A crash may have followed the rename that ended an installation.
+    // The node may have crashed before syncing the rename that installs a Raft snapshot.
     DurableFiles.syncDirectory(group);
     LOG.info(
         "data checked in {} ms: log {} to {}, registry at {}, snapshot at {}",
@@ -78,7 +78,7 @@ final class DirectoryCheck {
     return reached > restored || (!log.isEmpty() && log.last() > restored);
   }
 
-  /** Returns the term in the file of votes. */
+  /** Validates Ratis's vote file, and returns the term stored in it. */
   private long checkVotes() throws IOException {
     Path file = current.resolve(VOTES);
     if (!Files.isRegularFile(file)) {
@@ -97,10 +97,9 @@ final class DirectoryCheck {
   }
 
   /**
-   * Raises the noted term to that of the newest entry. It can be lower, because Ratis does not sync
-   * the new name of the file of votes, and goes on if the disk is too full to write it. The vote of
-   * that term is lost then. It is noted as a vote for this node itself, so that the node votes for
-   * nobody else.
+   * Raises the term in the vote file to that of the newest entry. The file can be outdated, because
+   * Ratis does not sync its rename and ignores a full disk. The lost vote is recorded as a vote for
+   * this node, so that the node cannot vote for a second candidate in that term.
    */
   private void raiseTerm(long noted, long seen) throws IOException {
     if (noted < seen) {
@@ -112,8 +111,8 @@ final class DirectoryCheck {
   }
 
   /**
-   * The log names the members, or a file does once the beginning of the log is purged. With
-   * neither, Ratis would use the configured members.
+   * Checks that the membership is in the log or in {@link StoredMembers}. Without either, Ratis
+   * would silently fall back to the configured members.
    */
   private void checkMembers(LogFiles.Extent log, long reached) throws IOException {
     var file = new StoredMembers(current);

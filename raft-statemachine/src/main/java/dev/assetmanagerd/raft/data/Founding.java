@@ -10,15 +10,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The first members of a cluster, and the data directory of each.
+ * The initial members of a cluster, and the data directory of each.
  *
- * <p>Every empty data directory gets a random name, its <em>incarnation</em>, before its node sends
- * a message. The id of the Raft group is made from the incarnations of all first members. So a node
+ * <p>Every empty data directory gets a random id, its <em>incarnation</em>, before its node sends a
+ * message. The id of the Raft group is made from the incarnations of all initial members. So a node
  * that lost its directory has another incarnation and another group. It can neither vote nor
  * acknowledge entries in the group whose votes it has forgotten.
  *
- * @param lineage the cluster's generation, made from the incarnations
- * @param founders incarnation of each first member, by node id
+ * @param lineage the id of the cluster's history, made from the incarnations
+ * @param founders incarnation of each initial member, by node id
  */
 public record Founding(String lineage, SortedMap<String, String> founders) {
   private static final int DIGITS = 16;
@@ -29,9 +29,9 @@ public record Founding(String lineage, SortedMap<String, String> founders) {
   }
 
   /**
-   * The result is the same on every first member.
+   * Derives the lineage from the initial members, with the same result on each of them.
    *
-   * @param founders incarnation of each first member, by node id
+   * @param founders incarnation of each initial member, by node id
    */
   public static Founding of(String clusterId, Map<String, String> founders) {
     SortedMap<String, String> sorted = new TreeMap<>(founders);
@@ -41,7 +41,7 @@ public record Founding(String lineage, SortedMap<String, String> founders) {
     return new Founding("founded-" + digest(names.toString()).substring(0, DIGITS), sorted);
   }
 
-  /** Whether a node with this directory is one of the first members. */
+  /** Whether a node with this directory is one of the initial members. */
   public boolean includes(String nodeId, String incarnation) {
     return incarnation.equals(founders.get(nodeId));
   }

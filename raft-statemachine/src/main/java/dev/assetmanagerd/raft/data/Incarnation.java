@@ -11,7 +11,7 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /**
- * The random name of an empty data directory, kept in {@code founding.json} until the node takes
+ * The random id of an empty data directory, kept in {@code founding.json} until the node takes
  * part. It survives restarts; an emptied directory gets a new one. Not thread-safe; the caller
  * makes sure that no other process uses the directory.
  */
@@ -23,7 +23,7 @@ public final class Incarnation {
   private Incarnation() {}
 
   /**
-   * Returns the directory's name; creates it if there is none. Durable when this returns.
+   * Returns the directory's id, first creating and syncing one if necessary.
    *
    * @throws IOException if it cannot be read or written
    */
@@ -58,7 +58,7 @@ public final class Incarnation {
     return file.endsWith(FILE);
   }
 
-  /** Deletes the file; {@code node.json} has the name now. */
+  /** Deletes {@code founding.json} once {@code node.json} has replaced it. */
   static void forget(Path dataDirectory) throws IOException {
     Files.deleteIfExists(dataDirectory.resolve(FILE));
   }

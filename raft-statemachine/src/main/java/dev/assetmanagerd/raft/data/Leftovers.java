@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 final class Leftovers {
   private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);
 
-  /** What a crash leaves while {@link NodeMarker} or {@link Incarnation} is written. */
+  /** Matches the temporary files of {@link NodeMarker} and {@link Incarnation}. */
   static final String UNFINISHED_MARKERS = "{node,founding}.json.tmp";
 
   private static final String SNAPSHOTS = "sm";
@@ -22,8 +22,8 @@ final class Leftovers {
   private Leftovers() {}
 
   /**
-   * Puts back the snapshots that an interrupted installation moved away, and removes everything
-   * else.
+   * Restores the Raft snapshots that an interrupted installation moved, and deletes temporary
+   * files.
    *
    * @param root the data directory; may be missing
    * @param raft Ratis's directory; may be missing

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * Reads Ratis's whole log before Ratis does, to notice lost entries.
  *
  * <p>Without it, a node could go on without entries that it has acknowledged: if the last segment
- * is missing or cut off, Ratis assumes that its end was never written.
+ * is missing or truncated, Ratis assumes that its end was never written.
  *
  * <p>Not reported; {@code DamageTest} reproduces it. Delete this class when Ratis compares its log
  * with the state machine's applied index.
@@ -71,7 +71,7 @@ final class LogFiles {
    */
   private long last = -1;
 
-  /** Where that entry ends. */
+  /** The file offset at which the last entry read ends. */
   private long end;
 
   private long lastTerm = -1;
@@ -137,7 +137,7 @@ final class LogFiles {
     Path finished = current.resolve("log_%d-%d".formatted(segment.first(), last));
     LOG.warn("{} is complete; renaming it to {}", segment.path(), finished);
     try (FileChannel file = FileChannel.open(segment.path(), StandardOpenOption.WRITE)) {
-      file.truncate(end); // zeros that Ratis had written ahead
+      file.truncate(end); // removes the zeros that Ratis preallocated
       file.force(true);
     }
     DurableFiles.move(segment.path(), finished);

@@ -20,25 +20,24 @@ public final class NodeData {
   private static final Logger LOG = LoggerFactory.getLogger(NodeData.class);
   private static final String MARKER = "node.json";
 
-  /** In this order: while the marker is there, missing parts are noticed. */
+  /** The marker is moved last, so that a node detects an interrupted move as missing data. */
   private static final List<String> PARTS = List.of("raft", "removed-groups", "db", MARKER);
 
   private final Path root;
 
   /**
-   * @param dataDirectory of the node; may be missing
+   * @param dataDirectory need not exist
    */
   public NodeData(Path dataDirectory) {
     this.root = dataDirectory.toAbsolutePath();
   }
 
-  /** Whether there are no data. */
   public boolean isEmpty() throws IOException {
     return PARTS.stream().map(root::resolve).allMatch(Files::notExists);
   }
 
   /**
-   * Why a running node found that its data must not be used any more; empty if it did not.
+   * Returns the reason if the node has marked its data as damaged.
    *
    * @throws IOException if the marker cannot be read
    */
@@ -50,10 +49,9 @@ public final class NodeData {
   }
 
   /**
-   * API addresses of the members that the node last knew, other than itself. Empty if the data do
-   * not tell.
+   * Returns the last known API addresses of the other members; empty if they cannot be read.
    *
-   * @param nodeId of the node itself
+   * @param nodeId this node's id
    */
   public List<String> otherMembers(String nodeId) {
     List<String> members = new ArrayList<>();
@@ -74,9 +72,8 @@ public final class NodeData {
   }
 
   /**
-   * Moves all data into a directory below the data directory. Data that were set aside there before
-   * are replaced. If this is interrupted, it can be repeated; no node starts on the directory
-   * before.
+   * Quarantines all data in a subdirectory, replacing older data there. An interrupted call can be
+   * repeated, and no node starts on the directory until then.
    *
    * @param aside name of the target directory
    * @throws IOException if something cannot be moved

@@ -29,9 +29,9 @@ import org.apache.ratis.protocol.RaftGroupId;
  *
  * @param clusterId name of the cluster
  * @param nodeId id of the node
- * @param lineage the cluster's generation. Founding and each restore from a backup begin a new one.
- *     Empty if a program of format level 2 founded the cluster. Members of different generations
- *     ignore each other
+ * @param lineage the id of the cluster's history. Bootstrapping and each restore from a backup
+ *     begin a new one. Empty if a program of format level 2 bootstrapped the cluster. Members of
+ *     different lineages ignore each other
  * @param bootstrapped whether Raft has run here, so that its data must exist
  * @param joined whether the node was added to a running cluster
  * @param member whether such a node has become a member; until then it waits
@@ -39,7 +39,7 @@ import org.apache.ratis.protocol.RaftGroupId;
  *     leases
  * @param damaged why the data must not be used any more; empty if they may
  * @param removed the reason, if the cluster has removed the node; otherwise empty
- * @param founders incarnation of each first member if this node is one of them; otherwise empty
+ * @param founders incarnation of each initial member if this node is one of them; otherwise empty
  * @param joinedBehind last log index that was committed before the node was added; -1 if it was not
  *     added, or by an older program
  * @param restored whether the data come from a backup, and no node has started with them yet
@@ -74,7 +74,7 @@ record NodeMarker(
     restoredWith = Collections.unmodifiableSortedSet(new TreeSet<>(restoredWith));
   }
 
-  /** For an unused directory of a cluster's first generation. */
+  /** Returns the marker for an unused directory, with an empty lineage. */
   static NodeMarker fresh(String clusterId, String nodeId) {
     return new NodeMarker(
         clusterId,
@@ -94,7 +94,7 @@ record NodeMarker(
   }
 
   /**
-   * The id of the Raft group, derived from the cluster's name and generation. So nodes of another
+   * The id of the Raft group, derived from the cluster's name and lineage. So nodes of another
    * cluster, or of this one before a restore, cannot take part.
    */
   RaftGroupId groupId() {
@@ -134,12 +134,12 @@ record NodeMarker(
     return with("founders", all);
   }
 
-  /** Restored from a backup that ends with this entry, and not started yet. */
+  /** Marks the data as restored from a backup that ends at {@code index}, and not yet started. */
   NodeMarker withRestored(long index) {
     return with("restored", true).with("restored_at", index);
   }
 
-  /** Restored, and started with these members. */
+  /** Records the members with which a restored node first started. */
   NodeMarker withRestoredStarted(Collection<String> members) {
     return with("restored", false).with("restored_with", List.copyOf(members));
   }
@@ -167,7 +167,7 @@ record NodeMarker(
             }
           });
       return GSON.fromJson(json, NodeMarker.class);
-    } catch (RuntimeException e) { // Gson wraps what the constructor throws in a plain one
+    } catch (RuntimeException e) { // Gson wraps the constructor's exceptions in this
       throw new IOException(file + " is damaged", e);
     }
   }

@@ -5,7 +5,7 @@ public final class RemovedException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   /**
-   * @param message for people: which node was removed from which cluster
+   * @param message says which node was removed from which cluster
    */
   public RemovedException(String message) {
     super(message);

@@ -17,8 +17,8 @@ import org.apache.ratis.util.MD5FileUtil;
 import org.apache.ratis.util.SizeInBytes;
 
 /**
- * Fills an empty data directory from a backup. The node that starts on it is a first member of a
- * new cluster generation.
+ * Fills an empty data directory from a backup. The node that starts on it is an initial member of a
+ * new lineage.
  *
  * <pre>
  *   restoring/             work in progress; while it exists, no node starts on the directory
@@ -27,8 +27,8 @@ import org.apache.ratis.util.SizeInBytes;
  *   node.json              whose directory it is; written last
  * </pre>
  *
- * <p>GROUP is derived from the cluster's name and the new generation, so only nodes restored from
- * the same backup find each other. The members are the configured ones, as on a first start.
+ * <p>GROUP is derived from the cluster's name and the new lineage, so only nodes restored from the
+ * same backup find each other. The members are the configured ones, as on a first start.
  *
  * <p>An interrupted restore leaves a directory that nodes refuse. Another restore removes
  * everything in it and begins again. Not thread-safe; the caller holds the directory's lock.
@@ -39,10 +39,10 @@ public final class RestoredDirectory {
   /** What a restore creates, in the order in which it is removed after an interruption. */
   private static final List<String> MADE = List.of("node.json", "raft", "db");
 
-  /** May exist in a directory that counts as empty. */
+  /** The lock file, which is ignored when checking that the directory is empty. */
   private static final String LOCK = "lock";
 
-  /** Exists at the top of a new file system. */
+  /** Ignored too, so that the root of a new file system counts as empty. */
   private static final String LOST_AND_FOUND = "lost+found";
 
   private final Path root;
@@ -105,8 +105,8 @@ public final class RestoredDirectory {
   /**
    * Ends the restore. A node may start on the directory after this returns.
    *
-   * @param lineage name of the new generation; not empty, and the same on all nodes that restore
-   *     the same backup
+   * @param lineage name of the new lineage; not empty, and the same on all nodes that restore the
+   *     same backup
    * @param registry a verified copy below {@link #work}; it is moved away
    * @throws IOException if it fails; nodes refuse the directory then, and a restore can begin again
    */

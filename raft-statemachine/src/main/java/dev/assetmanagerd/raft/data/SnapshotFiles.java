@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * The snapshot files in Ratis's "sm" directory.
  *
  * <p>A snapshot is written elsewhere in the background. It is moved here only when Ratis asks for
- * one, on Ratis's applying thread. Earlier, Ratis would think that there is nothing to do; and an
- * installation, which runs on the same thread, replaces the whole directory.
+ * one, on Ratis's applying thread. If it were moved earlier, Ratis would see no need for a
+ * snapshot, and the move could race with an installation, which replaces the whole directory.
  */
 public final class SnapshotFiles extends SimpleStateMachineStorage {
   /**
@@ -46,7 +46,7 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
     none = super.getLatestSnapshot() == null;
   }
 
-  /** Without a snapshot, Ratis would list the directory before each message to a follower. */
+  /** Remembers that there is no snapshot, or Ratis would list the directory for every message. */
   @Override
   public @Nullable SingleFileSnapshotInfo getLatestSnapshot() {
     return none ? null : super.getLatestSnapshot();

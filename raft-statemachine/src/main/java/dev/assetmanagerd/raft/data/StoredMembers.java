@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Ratis's file {@code raft-meta.conf}, which names the members once the log entry is purged.
  *
- * <p>Without this class, a node could go on with members of long ago: if the file is missing or
+ * <p>Without this class, a node could run with an outdated membership: if the file is missing or
  * damaged, Ratis uses the configured members, and it ignores a failure to write the file.
  *
  * <p>Not reported; {@code StoredMembersTest} tests it. Delete this class when Ratis writes the file
@@ -85,7 +85,7 @@ final class StoredMembers {
     return found.getIndex() == index && found.getConfigurationEntry().equals(members);
   }
 
-  /** Durable when this returns. */
+  /** Replaces the file and syncs it to disk. */
   void write(LogEntryProto members) throws IOException {
     DurableFiles.write(file, members.toByteArray());
   }

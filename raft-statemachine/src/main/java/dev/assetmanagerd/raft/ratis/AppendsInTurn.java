@@ -43,7 +43,9 @@ import org.apache.ratis.server.RaftServer;
 final class AppendsInTurn {
   private static final Executor SOON = CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS);
 
-  /** A leader whose snapshot is refused sends it again. */
+  /**
+   * How long a Raft snapshot waits for pending writes. After that, the leader must send it again.
+   */
   private static final long INSTALL_WAIT_SECONDS = 3;
 
   private final RaftServer server;
@@ -58,7 +60,7 @@ final class AppendsInTurn {
     this.server = server;
   }
 
-  /** Wraps a server. */
+  /** Returns a proxy of the server that orders appends and snapshot installations. */
   static RaftServer of(RaftServer server, EarlyElection early) {
     var appends = new AppendsInTurn(server);
     return (RaftServer)
@@ -155,7 +157,10 @@ final class AppendsInTurn {
         RaftGroupId.valueOf(request.getServerRequest().getRaftGroupId().getId()));
   }
 
-  /** Ratis votes while it holds the division's lock. It reads its log before it raises the term. */
+  /**
+   * Reads the term under the lock that Ratis holds while voting. Otherwise this could miss a vote
+   * that has already compared logs but not yet raised the term.
+   */
   private static long currentTerm(RaftServer.Division division) {
     synchronized (division) {
       return division.getInfo().getCurrentTerm();

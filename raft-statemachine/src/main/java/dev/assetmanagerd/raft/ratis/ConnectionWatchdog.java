@@ -42,12 +42,12 @@ public final class ConnectionWatchdog {
   private final AtomicBoolean polling = new AtomicBoolean();
 
   /**
-   * @param silent ids of members that have not been heard for a while; if there are none, nothing
-   *     else is asked
+   * @param silent ids of members that have not been heard for a while; if there are none, no
+   *     connection is checked
    * @param unresponsive finds connections on which nothing is sent, so that TCP cannot notice a
    *     failure
    * @param addresses of the other members' Raft servers, by id
-   * @param stuck remote ends of connections on which TCP retransmits in vain
+   * @param stuck remote ends of connections on which TCP keeps retransmitting
    * @param reconnect replaces the connection to a member
    */
   ConnectionWatchdog(

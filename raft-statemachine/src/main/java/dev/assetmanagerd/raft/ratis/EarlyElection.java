@@ -25,9 +25,10 @@ import org.slf4j.LoggerFactory;
  * Stands for election before the timeout if the leader's process is gone: it is silent, and its
  * host refuses connections to its port. A leader that only pauses still accepts them.
  *
- * <p>A firewall may refuse connections to a leader that lives. So a follower first waits until the
- * lease has ended, whose length the leader states in each message. It begins with a pre-vote, which
- * members refuse while they hear the leader. Leaders that state no lease get the whole timeout.
+ * <p>A firewall may refuse connections to a leader that is still running. So a follower first waits
+ * until the lease has ended, whose length the leader states in each message. It begins with a
+ * pre-vote, which members refuse while they hear the leader. Leaders that state no lease get the
+ * whole timeout.
  *
  * <p>Delete this class when Ratis starts an election on losing its connection to the leader.
  *
@@ -41,10 +42,10 @@ public final class EarlyElection {
   private static final String KEY = "assetmanagerd.early.election";
   private static final int CONNECT_MILLIS = 200;
 
-  /** The least time for a candidate to win and to be heard. */
+  /** The minimum time that a candidate gets to win and announce itself before the next attempt. */
   private static final long VOTING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
-  /** After a silence of this many leases, Ratis's own timer takes over. */
+  /** After this many lease durations without a message, Ratis's own election timer takes over. */
   private static final int LEASES_MAX = 100;
 
   private record Heard(ByteString leader, long term, long leaseNanos, long nanos) {}
@@ -80,7 +81,9 @@ public final class EarlyElection {
     return parameters.getNonNull(KEY, EarlyElection.class);
   }
 
-  /** States the leader's lease, in a field that Ratis reads only in the requests of clients. */
+  /**
+   * Adds the leader's lease duration to a request, in a field that Ratis reads only from clients.
+   */
   static AppendEntriesRequestProto withLease(AppendEntriesRequestProto request, long leaseNanos) {
     return request.toBuilder()
         .setServerRequest(
@@ -89,7 +92,7 @@ public final class EarlyElection {
         .build();
   }
 
-  /** Notes a message of a leader, and passes it on. */
+  /** Records when the leader was last heard, then passes its message to {@code next}. */
   <T> CompletableFuture<T> watch(
       AppendEntriesRequestProto request,
       CheckedFunction<AppendEntriesRequestProto, CompletableFuture<T>, IOException> next)
@@ -116,7 +119,9 @@ public final class EarlyElection {
     }
   }
 
-  /** Call this on one thread, which may wait for the network. */
+  /**
+   * Starts an election if the leader is gone. Call from one thread, which may block on the network.
+   */
   public void poll(RaftServer.Division division, Random chance) {
     long current = division.getInfo().getCurrentTerm();
     if (current != term) {
@@ -124,7 +129,7 @@ public final class EarlyElection {
       termBeganNanos = System.nanoTime();
     }
     Heard heard = latest;
-    // Chance keeps the followers from standing at the same time.
+    // The coin toss keeps followers from starting elections at the same time.
     if (heard == null || !isDue(heard, division) || isTooSoon(heard) || chance.nextBoolean()) {
       return;
     }
@@ -146,7 +151,7 @@ public final class EarlyElection {
     }
   }
 
-  /** Attempts grow rarer as the silence grows longer. */
+  /** Spaces attempts further apart the longer the leader has been silent. */
   private boolean isTooSoon(Heard heard) {
     long now = System.nanoTime();
     return now - attemptNanos < (now - heard.nanos()) / 5;

@@ -40,10 +40,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Not reported; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis confirms its
  * leadership for every read.
  *
- * <p>A message counts from the time it was made, not answered, because a paused process reads old
- * replies late. Refusals do not count. To see all messages, this class wraps the leader's state for
- * Ratis's log appenders. Ratis creates the transport by class name, hence {@link Transport}, and
- * passes the instance in {@link Parameters}.
+ * <p>A message counts from the time it was created, not answered, because a paused process reads
+ * old replies late. Refusals do not count. To see all messages, this class wraps the leader's state
+ * for Ratis's log appenders. Ratis creates the transport by class name, hence {@link Transport},
+ * and passes the instance in {@link Parameters}.
  *
  * <p>Thread-safe.
  */
@@ -71,7 +71,7 @@ public final class LeadershipEvidence {
     this.onAccepted = onAccepted;
   }
 
-  /** The time by which messages are dated. */
+  /** Reads the clock that timestamps outgoing messages. */
   public long nanos() {
     return clock.getAsLong();
   }
@@ -100,8 +100,8 @@ public final class LeadershipEvidence {
   }
 
   /**
-   * Sends a heartbeat to followers whose last message is older. Ratis drops a trigger that comes
-   * while it sends.
+   * Sends a heartbeat to each follower whose last message was created before {@code nanos}. This is
+   * needed because Ratis drops a heartbeat trigger that arrives while it is sending.
    */
   public void triggerHeartbeatsBefore(long nanos) {
     followers.values().stream()
@@ -171,7 +171,7 @@ public final class LeadershipEvidence {
     return count > peers.size() / 2;
   }
 
-  /** One follower in one term of this node's leadership. */
+  /** The requests sent to one follower during one term, and when it last accepted one. */
   final class Follower {
     private final Map<Long, Long> madeNanosByCallId =
         new LinkedHashMap<>() {
@@ -198,7 +198,7 @@ public final class LeadershipEvidence {
       if (madeNanos == null || !accepted || (proven && madeNanos - acceptedNanos <= 0)) {
         return;
       }
-      // Messages that were made in time may have arrived late.
+      // Measure gaps in contact up to the reply, because the request may have been delayed.
       long now = nanos();
       if (!proven || now - acceptedNanos > lapseNanos) {
         unbrokenNanos = now;

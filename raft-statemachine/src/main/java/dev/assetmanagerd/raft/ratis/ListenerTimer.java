@@ -18,7 +18,7 @@ import org.apache.ratis.server.RaftServer;
  * ServerState.updateConfiguration} no longer waits under the lock.
  */
 final class ListenerTimer {
-  /** Ratis's name for the thread, after the member's own name. */
+  /** The suffix of Ratis's name for the election timer thread. */
   private static final String NAME = "-FollowerState";
 
   /**
@@ -40,7 +40,9 @@ final class ListenerTimer {
     }
   }
 
-  /** Holds the lock, so that a member that has just become a voter keeps its timer. */
+  /**
+   * Interrupts a listener's timer. Holds Ratis's lock, so that a new voter's timer is never hit.
+   */
   private static List<Thread> interrupt(RaftServer.Division division) {
     synchronized (division) {
       if (!division.getInfo().isListener()) {

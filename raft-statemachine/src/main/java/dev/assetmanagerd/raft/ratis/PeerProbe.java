@@ -15,9 +15,9 @@ import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The question of {@link UnresponsivePeers}: asks a member for a read index. Of all of Ratis's
- * requests only this one uses the connection of entries and snapshots, is answered while they are
- * being processed, and changes nothing. Delete it together with that class.
+ * Tests the connection to a member for {@link UnresponsivePeers} by requesting a read index. No
+ * other Ratis request shares the connection of entries and snapshots, is answered while those are
+ * processed, and has no side effects. Delete this class together with that one.
  */
 final class PeerProbe {
   private final RaftServer server;

@@ -38,7 +38,7 @@ class PromptAppender extends GrpcLogAppender {
     }
   }
 
-  /** A signal for one thread, which is kept until that thread waits. */
+  /** A signal for a single thread that is not lost if it arrives before the thread waits. */
   static final class KeptSignal extends AwaitForSignal {
     private final BlockingQueue<Boolean> given = new ArrayBlockingQueue<>(1);
 

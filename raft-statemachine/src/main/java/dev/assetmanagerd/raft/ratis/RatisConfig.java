@@ -19,7 +19,7 @@ import org.apache.ratis.util.TimeDuration;
  * @param electionTimeoutMin a follower waits at least this long for its leader
  * @param electionTimeoutMax and at most this long
  * @param snapshotThreshold entries applied since the last snapshot that make the next one due
- * @param alone whether the node has never had companions
+ * @param alone whether the node has always been the only member
  */
 public record RatisConfig(
     Path directory,
@@ -44,7 +44,6 @@ public record RatisConfig(
   private static final long SEGMENT_BYTES_MAX = 4 << 20;
   private static final String RPC_TYPE = "raft.rpc.type";
 
-  /** The settings in Ratis's form. */
   public RaftProperties toProperties() {
     var properties = new RaftProperties();
     properties.set(RPC_TYPE, LeadershipEvidence.Transport.class.getName());
@@ -93,9 +92,9 @@ public record RatisConfig(
   }
 
   /**
-   * Ratis's retry policy after errors of a member. While it waits, a leader sends that member
-   * nothing, not even heartbeats. Ratis's own waits grow to 7.5 s, and entries that a member cannot
-   * take yet count as errors: a member that came back lost its leader again and again.
+   * Builds Ratis's retry policy for failed appends, with waits well below the election timeout. The
+   * leader sends no heartbeats while it waits, and the default wait grows to 7.5 s, so a member
+   * that is catching up would repeatedly lose its leader.
    */
   static String waitsAfterErrors(Duration electionTimeoutMin) {
     return "1ms,10,%dms,%d"

@@ -15,11 +15,9 @@ public record RatisMeasurement(
     String name, Kind kind, String peer, double value, Map<Double, Double> quantiles) {
   /** What the value of a measurement means. */
   public enum Kind {
-    /** Only grows. */
     COUNTER,
-    /** Goes up and down. */
     GAUGE,
-    /** Of many values. */
+    /** A summary of many samples, with quantiles. */
     DISTRIBUTION
   }
 

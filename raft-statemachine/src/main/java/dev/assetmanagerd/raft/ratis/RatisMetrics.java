@@ -29,7 +29,7 @@ public final class RatisMetrics {
   private static final double MILLIS_IN_SECOND = 1e3;
   private static final double NANOS_IN_SECOND = 1e9;
 
-  /** Names that contain the id of another member. */
+  /** Matches the names of metrics about another member, capturing its id. */
   private static final Pattern ABOUT_PEER =
       Pattern.compile(
           "(?:follower_)?(.+?)_((?:match_index|next_index|rpc_response_time|peerCommitIndex"

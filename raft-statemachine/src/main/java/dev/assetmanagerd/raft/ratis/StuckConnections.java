@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Finds TCP connections of this machine on which the kernel retransmits in vain.
+ * Finds TCP connections of this machine on which the kernel keeps retransmitting without an answer.
  *
  * <p>TCP doubles the time between retransmissions. So a connection that was cut for ten seconds may
  * need another ten after the network is back, while a new one works at once. {@code /proc/net/tcp}
@@ -35,10 +35,13 @@ final class StuckConnections {
   private static final String ESTABLISHED = "01";
   private static final String SYN_SENT = "02";
 
-  /** At least 0.2, 0.4 and 0.8 s after the first attempt. */
+  /**
+   * Retransmissions after which a connection counts as stuck. TCP waits at least 0.2, 0.4 and 0.8
+   * s.
+   */
   private static final int REPETITIONS_OF_DATA = 3;
 
-  /** 1 and 3 s after the first attempt. */
+  /** Retransmissions after which a connection attempt counts as stuck. This takes 3 s. */
   private static final int REPETITIONS_OF_SYN = 2;
 
   private static final int REMOTE = 2;

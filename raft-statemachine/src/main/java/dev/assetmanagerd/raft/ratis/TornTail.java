@@ -8,9 +8,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * Cuts half-written entries off the end of a log segment after a power cut.
+ * Removes half-written entries from the end of a log segment after a power cut.
  *
- * <p>Without it, the node does not start: Ratis fills segments with zeros ahead, and after a power
+ * <p>Without it, the node does not start: Ratis preallocates segments with zeros, and after a power
  * cut some sectors of the last entry may be written while others are still zeros. Such entries were
  * never acknowledged. RATIS-1879 reports this; Ratis's answer, the corruption policy {@code
  * WARN_AND_RETURN}, also drops damaged entries that were acknowledged.
@@ -21,7 +21,7 @@ import java.nio.file.StandardOpenOption;
 public final class TornTail {
   private static final int SECTOR = 512;
 
-  /** Fewer zeros at the edge of a sector may be data. */
+  /** The shortest run of zeros that counts as an unwritten part of a sector, rather than data. */
   private static final int ZEROS_MIN = 8;
 
   private final byte[] tail;
@@ -33,10 +33,10 @@ public final class TornTail {
   }
 
   /**
-   * Cuts off everything behind the last good entry if it looks half-written.
+   * Truncates the segment after the last valid entry if the rest looks half-written.
    *
-   * @param at where the last good entry ends
-   * @return whether it was cut off; otherwise the file is unchanged
+   * @param at the offset at which the last valid entry ends
+   * @return whether the file was truncated
    */
   public static boolean cutOff(Path segment, long at) throws IOException {
     try (FileChannel file =
@@ -74,7 +74,10 @@ public final class TornTail {
     return false;
   }
 
-  /** Where the entry ends by its own length; if that is impossible, where the data end. */
+  /**
+   * Returns the entry's end according to its length prefix, or the end of the non-zero data if that
+   * prefix is invalid.
+   */
   private int endOfEntry() {
     long length = 0;
     for (int i = 0; i < Math.min(5, tail.length); i++) {

@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
  *
  * <p>Without it, a member whose host lost power can stay without a leader for hours after its
  * return: nobody closed the old connection, and Ratis waits on it without a time limit, for the
- * reply to a snapshot or to a handshake. So silent members are sent a harmless question. A busy
- * member answers it; a member that does not answer for {@link #TIMEOUT} gets a new connection.
+ * reply to a snapshot or to a handshake. So silent members are sent a harmless probe. A busy member
+ * answers it; a member that does not answer for {@link #TIMEOUT} gets a new connection.
  *
  * <p>Not reported. {@code LostHostTest} in cluster-tests reproduces it. Delete this class when
  * Ratis supports gRPC's keepalive.
@@ -33,7 +33,7 @@ final class UnresponsivePeers {
   private final Map<String, Long> since = new ConcurrentHashMap<>();
 
   /**
-   * @param probe asks a member the question; completes with true if it answers
+   * @param probe sends a probe to a member; completes with true if it answers
    */
   UnresponsivePeers(Function<String, CompletableFuture<Boolean>> probe, LongSupplier nanoTime) {
     this.probe = probe;
@@ -59,7 +59,7 @@ final class UnresponsivePeers {
     return unresponsive;
   }
 
-  /** A member that answers starts afresh the next time it is looked at. */
+  /** Probes a member, and resets its timeout if it answers. */
   private void ask(String member) {
     var unused =
         probe

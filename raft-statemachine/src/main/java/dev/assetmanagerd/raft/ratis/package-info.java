@@ -1,8 +1,11 @@
 /**
- * Ratis's settings and metrics, and our guards against faults of Ratis 3.3.0.
+ * Configures Apache Ratis, exports its metrics, and works around bugs in version 3.3.0.
  *
- * <p>Each guard says what goes wrong without it, where that is reported, and when the guard can be
- * deleted. If a fault is not reported yet, the guard names the tests that cover it.
+ * <p>Start with {@code RatisConfig}. Each workaround says what goes wrong without it, where the bug
+ * is reported or which tests reproduce it, and when the workaround can be deleted.
+ *
+ * <p>Most of this code runs on Ratis's gRPC and log appender threads. The node's timers drive
+ * {@code EarlyElection}, {@code ConnectionWatchdog} and {@code PauseWatch}.
  */
 @NullMarked
 package dev.assetmanagerd.raft.ratis;

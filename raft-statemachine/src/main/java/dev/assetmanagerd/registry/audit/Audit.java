@@ -8,19 +8,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The event that a caller's command gets in the audit trail. The trail is part of the state hash,
- * so the rule of a released command never changes.
+ * Defines the audit event that a command produces. The audit trail is part of the state hash, so
+ * this definition must never change for a released command.
  *
  * @param <C> the command
- * @param named the ids of a refused command; null if not even a refusal has an event
- * @param done the event of a command that was not refused; it returns null if nothing changed
+ * @param named extracts the ids to record if the command is rejected; null to record no rejections
+ * @param done builds the event for a successful command, or returns null if nothing changed
  */
 public record Audit<C>(@Nullable Function<C, List<String>> named, Done<C> done) {
   public interface Done<C> {
     AuditedChange.@Nullable Builder event(C command, Outcome outcome);
   }
 
-  /** The event has the ids that the command names. */
+  /** Records an event with the ids that {@code named} extracts from the command. */
   public static <C> Audit<C> ids(Function<C, List<String>> named) {
     return new Audit<>(named, (command, outcome) -> event(named.apply(command)));
   }
@@ -29,12 +29,15 @@ public record Audit<C>(@Nullable Function<C, List<String>> named, Done<C> done) 
     return ids(command -> idAnd(named.apply(command), List.of()));
   }
 
-  /** The event has no ids. Commands without an origin, such as the leader's own, have no event. */
+  /**
+   * Records an event without ids. Commands with no origin, like the leader's own, are never
+   * audited.
+   */
   public static <C> Audit<C> noIds() {
     return ids(command -> List.of());
   }
 
-  /** For frequent commands, such as renewals and the steps of an upload. */
+  /** Records no event. Meant for frequent commands, such as renewals and the steps of an upload. */
   public static <C> Audit<C> never() {
     return new Audit<>(null, (command, outcome) -> null);
   }
@@ -64,7 +67,7 @@ public record Audit<C>(@Nullable Function<C, List<String>> named, Done<C> done) 
     return ids.isEmpty() ? null : event(ids);
   }
 
-  /** Leaves out the first id if it is empty. */
+  /** Prepends {@code id} to the list, unless it is empty. */
   public static List<String> idAnd(String id, List<String> more) {
     return id.isEmpty() ? more : Stream.concat(Stream.of(id), more.stream()).toList();
   }

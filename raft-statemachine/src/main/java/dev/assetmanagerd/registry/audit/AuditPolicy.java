@@ -9,7 +9,7 @@ import dev.assetmanagerd.registry.sql.Sql;
  * @param maxEvents maximum number of events, at least 1; the oldest are deleted first
  */
 public record AuditPolicy(long retentionMillis, long maxEvents) {
-  /** Applies until a leader has written its configuration, so that no event is lost before. */
+  /** Keeps all events. Applies until a leader has stored the configured policy. */
   public static final AuditPolicy EVERYTHING = new AuditPolicy(Long.MAX_VALUE, Long.MAX_VALUE);
 
   private static final String FIND = "SELECT retention_millis, max_events FROM audit_policy";

@@ -31,14 +31,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AuditTrail {
   /**
-   * How many events above the maximum there may be, and how long they may stay after their time,
-   * before some are deleted.
+   * How far the trail may exceed its limits before pruning starts, so that deletions are batched.
    */
   public static final int SLACK_EVENTS = 256;
 
   public static final long SLACK_MILLIS = 1000;
 
-  /** A larger or older tail moves to the table. */
+  /** The tail moves to the table when it reaches this size, or the age below. */
   private static final int TAIL_BYTES_MAX = 2048;
 
   public static final long TAIL_MILLIS_MAX = 60_000;
@@ -110,7 +109,7 @@ public final class AuditTrail {
     }
   }
 
-  /** The latest events. The registry must be at level 3 or above. */
+  /** Reads the events not yet moved to the table. Requires format level 3 or above. */
   static AuditedEntries readTail(Sql sql) {
     return decoded(sql.first(TAIL, row -> row.bytes(1)).orElseThrow());
   }

@@ -41,7 +41,10 @@ final class AssetFields {
     return AssetSize.refusal("asset.size_bytes", asset.getSizeBytes(), formatLevel);
   }
 
-  /** For an upload, the checksums are compared, because the registry chose the location. */
+  /**
+   * Whether two assets refer to the same blob. Uploads are compared by checksum, because the
+   * registry chose their location.
+   */
   static boolean sameBlob(Asset one, Asset other, boolean uploaded) {
     return one.getBackendValue() == other.getBackendValue()
         && (uploaded

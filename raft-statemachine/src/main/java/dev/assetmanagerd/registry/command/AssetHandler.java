@@ -42,7 +42,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Registers assets, and notes their use. */
+/** Registers assets, and records when they are used. */
 final class AssetHandler {
   private static final String INSERT =
       """
@@ -117,7 +117,7 @@ final class AssetHandler {
     return admit(command, true, time);
   }
 
-  /** Registers a set or one of its files. The quotas have allowed them together. */
+  /** Registers a set or one of its files. The caller has checked quotas for the set as a whole. */
   Outcome registerPart(RegisterAsset command, EntryTime time) {
     return admit(command, false, time);
   }
@@ -204,14 +204,16 @@ final class AssetHandler {
     }
   }
 
-  /** A resumable upload has reserved under its own id. */
+  /** Returns the id of the quota reservation, which for a resumable upload is the upload's id. */
   private static String quotaReservation(RegisterAsset command) {
     return command.getUploadId().isEmpty()
         ? command.getQuotaReservationId()
         : command.getUploadId();
   }
 
-  /** Says why the bytes of a new asset may be gone; null if they are safe. */
+  /**
+   * Returns a rejection if garbage collection could have deleted the new asset's blob; else null.
+   */
   @Nullable Outcome unprotected(
       RegisterAsset command, Optional<Reservation> reservation, EntryTime time) {
     Asset wanted = command.getAsset();
@@ -257,16 +259,16 @@ final class AssetHandler {
     return registered(asset, false);
   }
 
-  /** Writes an imported asset, after all checks. */
+  /** Inserts an imported asset that the caller has already validated. */
   void add(Asset asset, EntryTime time) {
     restore(asset, "", time);
     new DeletedRows(sql, time).removeReplacedBy(asset);
   }
 
   /**
-   * Writes an undeleted asset, after all checks.
+   * Inserts an undeleted asset that the caller has already validated.
    *
-   * @param owner empty for none
+   * @param owner the caller whose quota it counts against; empty for none
    */
   void restore(Asset asset, String owner, EntryTime time) {
     insert(asset, time);
@@ -333,7 +335,7 @@ final class AssetHandler {
         .build();
   }
 
-  /** The missing blob may reappear, and a backup may need it. */
+  /** Keeps a repaired asset's old blob location for backups, in case the missing blob reappears. */
   private void keepLeft(Asset asset, EntryTime time) {
     int backend = asset.getBackendValue();
     if (backend != StorageBackend.STORAGE_BACKEND_HTTP_VALUE
@@ -342,7 +344,7 @@ final class AssetHandler {
     }
   }
 
-  /** Gives an asset whose blob was missing the bytes that were just stored. */
+  /** Repairs an asset whose blob was missing, by pointing it at the blob that was just uploaded. */
   private Asset healed(
       Asset holder, Asset wanted, Optional<Reservation> liveReservation, EntryTime time) {
     boolean stored = liveReservation.filter(reservation -> reservation.isFor(wanted)).isPresent();
@@ -354,7 +356,9 @@ final class AssetHandler {
     return AssetRows.find(sql, holder.getId()).orElseThrow().build();
   }
 
-  /** Heals all assets that have lost the bytes which were just stored for a set's file. */
+  /**
+   * Repairs all assets whose missing blob has the same content as a newly uploaded file of a set.
+   */
   void healWith(RegisterAsset file, EntryTime time) {
     Asset stored = file.getAsset();
     Optional<Reservation> reservation =

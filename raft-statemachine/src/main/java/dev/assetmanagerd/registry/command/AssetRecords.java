@@ -20,7 +20,7 @@ import dev.assetmanagerd.registry.table.SnapshotRows;
 import dev.assetmanagerd.registry.table.VmRows;
 import java.util.Optional;
 
-/** Gathers all that is needed to bring an asset back: after its deletion, or from the store. */
+/** Collects the metadata needed to undelete an asset, or to recover a VM from the store. */
 public record AssetRecords(ReadContext context) {
   DeletedRecord.Builder of(Asset asset) {
     Sql sql = context.sql();
@@ -46,7 +46,7 @@ public record AssetRecords(ReadContext context) {
     return record;
   }
 
-  /** The note of a VM as it is now; empty if it has no record. */
+  /** Builds a VM's recovery record from its current state; empty if the VM is unknown. */
   public Optional<VmNote> noteOf(String name) {
     VmRows vms = new VmRows(context.sql(), context.formatLevel(), context.clockMillis());
     return vms.notes()

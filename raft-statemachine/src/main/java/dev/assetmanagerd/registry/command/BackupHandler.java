@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Maintains the catalogue of backups. */
 public final class BackupHandler {
-  /** A generous limit. It bounds the size of a list of backups. */
+  /** Limits the number of backups, so that listing them all stays cheap. */
   public static final int BACKUPS_MAX = 1_000;
 
   private static final int TENDED_MAX = 10_000;
@@ -140,8 +140,8 @@ public final class BackupHandler {
   /**
    * An expired backup.
    *
-   * @param hasFile whether this cluster must delete its file; files of other cluster generations
-   *     are left alone
+   * @param hasFile whether this cluster must delete its file; files of other lineages are left
+   *     alone
    */
   private record RunOut(String id, boolean hasFile) {}
 

@@ -32,7 +32,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Reserves, condemns and forgets blobs, and records missing ones. */
+/**
+ * Tracks the life cycle of blobs: reserved for an upload, marked for deletion ("condemned"),
+ * deleted, or missing.
+ */
 final class BlobHandler {
   /**
    * Finds an asset of a given status with these bytes, at the location made of their checksum.
@@ -162,8 +165,8 @@ final class BlobHandler {
   }
 
   /**
-   * Condemns unused blobs. Ignores blobs that are referenced, kept for a backup, or already
-   * condemned.
+   * Marks blobs for deletion, unless they are in use, reserved, kept for a backup or already
+   * marked.
    */
   Outcome condemn(CondemnBlobs command, EntryTime time) {
     int backend = command.getBackendValue();
@@ -205,7 +208,7 @@ final class BlobHandler {
     return Outcome.newBuilder().setBlobsForgotten(forgotten).build();
   }
 
-  /** An asset whose blob is missing keeps its leases until they end. */
+  /** Records which assets' blobs are missing or have reappeared. Existing leases are unaffected. */
   Outcome note(NoteBlobs command, EntryTime time) {
     Availability availability = new Availability(sql, tally, time.formatLevel());
     int missing = 0;
@@ -294,7 +297,10 @@ final class BlobHandler {
     return withBytes(command, AVAILABLE, time).or(() -> withBytes(command, ERROR, time));
   }
 
-  /** A retry gets the location of its earlier attempt, so that it leaves no orphan. */
+  /**
+   * Chooses a location that was never used before. A retry gets the location of its earlier
+   * attempt, so that it leaves no orphaned blob.
+   */
   private String uniqueName(ReserveBlob command, EntryTime time) {
     long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000;
     return sql.first(

@@ -204,8 +204,8 @@ final class BuildHandler {
   }
 
   /**
-   * The count of attempts continues, because builderd identifies them by number. Failures are
-   * counted until an attempt succeeds.
+   * Creates a build in the WANTED state. It inherits the previous build's attempt number, by which
+   * builderd identifies attempts, and its count of consecutive failures.
    */
   private static Build wanted(RequestBuild command, Optional<Build> before, EntryTime time) {
     return Build.newBuilder()

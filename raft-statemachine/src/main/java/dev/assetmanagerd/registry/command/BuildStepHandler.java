@@ -24,7 +24,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The steps of a build.
+ * Applies the state transitions of a build.
  *
  * <pre>
  *            ┌──────────── retry ────────────┐

@@ -35,7 +35,9 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Moves channels, at once or when hosts are warm, and moves them back. */
+/**
+ * Moves, rolls back and deletes channels. A move can wait until hosts have prefetched its target.
+ */
 public final class ChannelHandler {
   public static final int CHANNELS_MAX = 1_000;
   private static final int KEEP_DEFAULT = 3;
@@ -77,7 +79,7 @@ public final class ChannelHandler {
               "channel_assets",
               "SELECT name, role, asset_id FROM channel_assets ORDER BY name, role, asset_id",
               "TIT",
-              // No reference to assets: an earlier target may be deleted, and undeleted.
+              // No foreign key to assets, because an earlier target may be deleted and undeleted.
               """
               CREATE TABLE channel_assets (
                 name TEXT NOT NULL REFERENCES channels (name) ON DELETE CASCADE,
@@ -180,7 +182,10 @@ public final class ChannelHandler {
         "there are " + CHANNELS_MAX + " channels; delete some first");
   }
 
-  /** Says why a channel could not move to an asset that is about to be registered. */
+  /**
+   * Returns a rejection if the channel could not point to an asset about to be registered; else
+   * null.
+   */
   @Nullable Outcome refusal(MoveChannel move, Asset asset) {
     String name = move.getName();
     Optional<Integer> type = rows.type(name);
@@ -207,7 +212,10 @@ public final class ChannelHandler {
         : null;
   }
 
-  /** A VM that asks for a root file system must not get a kernel, so a channel keeps its type. */
+  /**
+   * Rejects a target that is unavailable or would change the channel's type, so that a VM asking
+   * for a root file system never gets a kernel.
+   */
   private @Nullable Outcome unfit(String name, Asset.Builder target) {
     int type = rows.type(name).orElse(target.getTypeValue());
     return type == target.getTypeValue()
@@ -240,7 +248,8 @@ public final class ChannelHandler {
   }
 
   /**
-   * A second rollback goes further back. It does not return to the asset that the first one left.
+   * Points a channel at an earlier target. A second rollback goes further back; it does not undo
+   * the first.
    */
   Outcome rollBack(RollBackChannel command, EntryTime time) {
     Optional<Channel> before = rows.find(command.getName());

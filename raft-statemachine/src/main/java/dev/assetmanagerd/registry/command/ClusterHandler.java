@@ -24,7 +24,7 @@ import java.util.List;
 
 /** Raises the format level, records the members, and sets the limits of the audit trail. */
 final class ClusterHandler {
-  /** Only the latest events are hashed, because all would take longer than everything else. */
+  /** The state hash covers only this many recent audit events, or they would dominate its cost. */
   private static final int AUDIT_EVENTS_MAX = 10_000;
 
   private static final Outcome CHECKED =

@@ -13,7 +13,7 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One kind of command: its level, its event in the audit trail, and how it is applied.
+ * Describes one kind of command: its format level, its audit event, and how it is applied.
  *
  * @param <H> its handler
  * @param <C> its message in {@code log.proto}
@@ -21,7 +21,9 @@ import org.jspecify.annotations.Nullable;
 public record CommandType<H, C>(
     FieldDescriptor field, Class<C> message, Feature since, Audit<C> audit, Apply<H, C> apply) {
 
-  /** First checks everything, then writes: a rejection must leave nothing to undo. */
+  /**
+   * Applies a command. It must validate before it writes, because a rejection is not rolled back.
+   */
   interface Apply<H, C> {
     Outcome to(H handler, C command, EntryTime time);
   }
@@ -35,7 +37,7 @@ public record CommandType<H, C>(
     return new CommandType<>(field, message, since, audit, apply);
   }
 
-  /** For a handler that needs no time. */
+  /** Declares a command whose handler does not need the {@link EntryTime}. */
   static <H, C> CommandType<H, C> command(
       Class<C> message, Feature since, Audit<C> audit, BiFunction<H, C, Outcome> apply) {
     return command(
@@ -46,7 +48,7 @@ public record CommandType<H, C>(
     return apply.to(handler, message.cast(command.getField(field)), time);
   }
 
-  /** The event of a caller's command; null if it has none. */
+  /** Returns the audit event for a command; null if it produces none. */
   public @Nullable AuditedChange eventOf(Command command, Outcome outcome) {
     AuditedChange.Builder event = audit.eventOf(message.cast(command.getField(field)), outcome);
     return event == null

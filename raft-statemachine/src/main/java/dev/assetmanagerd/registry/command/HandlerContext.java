@@ -8,7 +8,7 @@ import dev.assetmanagerd.registry.table.Tally;
 import java.util.function.ObjIntConsumer;
 
 /**
- * What handlers work with. Handlers keep no state of their own.
+ * The dependencies that all command handlers share. Handlers keep no state of their own.
  *
  * @param raiseLevel migrates the registry to a level, for the commands that follow
  */

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** Finds the results that imports would have. */
+/** Computes the results of an import without changing anything, for dry runs. */
 public final class ImportPreviews {
   private final ImportRules rules;
   private final ImportRows imports;

@@ -119,8 +119,8 @@ public final class LabelHandler {
   }
 
   /**
-   * The edit of a set also applies to the files that only it holds, because they have the bytes
-   * that quotas count. A file is left out if it has an edit of its own, or no room for the labels.
+   * Extends each set's label edit to the files that belong only to that set, because quotas count
+   * those files' bytes. Skips files that have their own edit or would get too many labels.
    */
   private List<Relabelled> filesOfSets(List<Edit> edits, List<Relabelled> named, EntryTime time) {
     SetRows sets = new SetRows(sql, time.formatLevel());

@@ -35,15 +35,15 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Taking leases, and keeping those that live by themselves. */
+/** Grants leases, and renews those that do not belong to a session. */
 final class LeaseHandler {
   private static final String LEASE_EXISTS = "SELECT 1 FROM leases WHERE id = ?";
   private static final String RENEW =
       "UPDATE leases SET ttl_millis = ?, expires_at = ? WHERE id = ?";
 
   /**
-   * Of all labels in one outcome: a command of a few bytes may name assets with megabytes of them,
-   * and the outcomes of 512 such commands go to another node in one answer of 16 MiB at most.
+   * Labels are omitted from an outcome if their total length exceeds this. A small command can name
+   * assets with megabytes of labels, and 512 outcomes must fit into one 16 MiB response.
    */
   private static final int LABEL_CHARS_MAX = 8 << 10;
 
@@ -102,7 +102,7 @@ final class LeaseHandler {
         .build();
   }
 
-  /** One lease on each asset, or none at all. */
+  /** Grants a lease on each asset, or on none if any is rejected. */
   Outcome acquire(AcquireLeases command, EntryTime time) {
     Outcome refused = malformed(command);
     if (refused == null) {
@@ -165,8 +165,8 @@ final class LeaseHandler {
   }
 
   /**
-   * Decides for each by itself. A lease that has expired cannot be brought back; one that lives
-   * with a session, or for ever where no lifetime is asked for, is left as it is.
+   * Renews each lease independently. Expired leases are reported as not found. Leases of a session
+   * are left unchanged, and so are permanent leases unless the command gives a TTL.
    */
   Outcome renew(RenewLeases command, EntryTime time) {
     Outcome refused = refusal(command.getTtlSeconds(), "", 0, time);
@@ -191,7 +191,7 @@ final class LeaseHandler {
     if (lease.sessionId() != null || ttlMillis == 0) {
       return lease;
     }
-    // A lifetime that was possible when the lease was taken may reach beyond the clock's end now.
+    // A TTL that was valid when the lease was granted could overflow cluster time now.
     long endsAt = time.clockMillis() + Math.min(ttlMillis, Long.MAX_VALUE - time.clockMillis());
     sql.updateOne(RENEW, ttlMillis, endsAt, lease.id());
     return lease.renewed(ttlMillis, endsAt);
@@ -221,7 +221,9 @@ final class LeaseHandler {
     return null;
   }
 
-  /** Why {@code count} new leases cannot live like this. */
+  /**
+   * Returns a rejection if the TTL or session is invalid for {@code count} new leases; else null.
+   */
   @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryTime time) {
     if (ttlSeconds < 0) {
       return Outcomes.invalid("ttl_seconds", ttlSeconds + " is negative");
@@ -262,7 +264,10 @@ final class LeaseHandler {
         command.getAssetIdsList(), granted.getLeaseIdsList(), granted.getAssetsList());
   }
 
-  /** Names the assets as the caller did, the leases, and the assets that channels stood for. */
+  /**
+   * Builds an audit event with the requested names, the lease ids, and the resolved channel
+   * targets.
+   */
   private static AuditedChange.@Nullable Builder grantedEvent(
       List<String> named, List<String> leases, List<Asset> assets) {
     List<String> ids = new ArrayList<>(named);

@@ -25,8 +25,8 @@ import dev.assetmanagerd.registry.table.VmRows;
 import java.util.List;
 
 /**
- * Gives a VM the state that a node has merged from the registry and the store. A large state
- * arrives in pieces, and takes effect all at once with the last one.
+ * Replaces a VM's state with the result of merging the registry and its recovery records. A large
+ * state arrives in several commands, and takes effect atomically with the last one.
  */
 final class MergeHandler {
   static final RegistryFeature<MergeHandler> FEATURE =
@@ -120,7 +120,7 @@ final class MergeHandler {
     String name = record.getName();
     VmRecord old = vms.get(name);
     VmRecord.Builder vm = record.getRecord().toBuilder();
-    // If both sides know the same deletion, its saves can still be undeleted.
+    // If the registry already has this deletion, keep its saves so that it can be undone.
     if (!(old.getDeleted() && vm.getDeleted() && old.getRevision() == vm.getRevision())) {
       vms.snapshots().expire(name);
     }
@@ -128,7 +128,7 @@ final class MergeHandler {
     if (vm.getDeleted()) {
       vms.put(name, vm.setEndsAt(time.clockMillis()));
     } else {
-      // Recovery records leave out what hosts report. That still holds if the run is the same.
+      // Recovery records omit the status that hosts report. Keep it if the VM's run is the same.
       if (old.getClaim() == vm.getClaim() && old.getLastList().equals(vm.getLastList())) {
         vm.addAllPending(old.getPendingList());
         if (old.hasOwner()) {

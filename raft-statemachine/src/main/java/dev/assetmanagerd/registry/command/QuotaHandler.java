@@ -27,7 +27,7 @@ import dev.assetmanagerd.registry.table.Table;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Sets quotas, and reserves room for uploads whose size is known in advance. */
+/** Sets and deletes quotas, and reserves quota for uploads. */
 public final class QuotaHandler {
   /**
    * Every new asset is checked against all quotas for prefixes of callers' names, so there must not
@@ -138,7 +138,7 @@ public final class QuotaHandler {
                   Feature.QUOTAS,
                   Audit.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
                   QuotaHandler::delete),
-              // Only a refusal has an event.
+              // Only rejected reservations are audited.
               command(
                   ReserveQuota.class,
                   Feature.QUOTAS,

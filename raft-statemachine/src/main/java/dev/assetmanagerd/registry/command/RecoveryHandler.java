@@ -37,7 +37,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Records what the store knows of VMs, and rebuilds VMs from that. */
+/** Tracks the store's owner and which recovery records are written, and rebuilds VMs from them. */
 final class RecoveryHandler {
   static final RegistryFeature<RecoveryHandler> FEATURE =
       new RegistryFeature<>(
@@ -146,7 +146,10 @@ final class RecoveryHandler {
     }
   }
 
-  /** Two merged histories may use the same id for different files. */
+  /**
+   * Identifies a file by id and checksum, because merged histories may reuse an id for other
+   * content.
+   */
   private static String key(String id, String checksum, EntryTime time) {
     return time.has(Feature.RECONCILIATION) ? id + "@" + checksum : id;
   }
@@ -188,7 +191,10 @@ final class RecoveryHandler {
     return null;
   }
 
-  /** Returns the asset's id. That is another one if other bytes have taken its own. */
+  /**
+   * Registers a recovered asset and returns its id, which gets a suffix if another asset has taken
+   * it.
+   */
   private String add(DeletedRecord record, EntryTime time) {
     Asset asset = record.getAsset();
     String id = asset.getId();

@@ -16,7 +16,7 @@ import java.util.function.Function;
 public record RegistryFeature<H>(
     Function<HandlerContext, H> handler, List<CommandType<H, ?>> commands, List<Table> tables) {
 
-  /** Applies a command with a handler that exists already. */
+  /** A command type bound to its handler instance. */
   public interface Bound {
     Outcome apply(Command command, EntryTime time);
   }

@@ -130,7 +130,7 @@ final class ReleaseHandler {
     return Outcome.newBuilder().setLeasesReleased(released).build();
   }
 
-  /** One more than the limit, to find out whether there are more. */
+  /** Lists the holder's leases, fetching one beyond the limit to detect whether more remain. */
   private List<Held> held(ReleaseLeases command, String host) {
     long limit = command.getLimit() + 1L;
     if (!host.isEmpty()) {
@@ -185,7 +185,7 @@ final class ReleaseHandler {
       }
       int ended = end(due, time);
       count += ended;
-      // An expired session is ended even if it has no leases.
+      // An expired session counts against the limit even if it has no leases.
       used += Math.max(1, ended);
     }
     return Outcome.newBuilder()

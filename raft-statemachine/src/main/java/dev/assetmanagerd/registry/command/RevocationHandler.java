@@ -73,7 +73,7 @@ public final class RevocationHandler {
     Revocations old = all(sql);
     RevokeRequest request = command.getRequest();
     Map<String, Revocation> entries = new TreeMap<>();
-    // A recovery keeps both lists, so it never accepts a certificate again.
+    // A recovery merges both lists, so that no revoked certificate becomes valid again.
     Stream.concat(old.getEntriesList().stream(), command.getRecovered().getEntriesList().stream())
         .filter(entry -> entry.getExpiresAt() == 0 || entry.getExpiresAt() >= time.wallSeconds())
         .forEach(entry -> entries.putIfAbsent(entry.getSubject(), entry));

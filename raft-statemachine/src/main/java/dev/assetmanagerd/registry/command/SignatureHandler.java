@@ -112,7 +112,7 @@ public final class SignatureHandler {
             .formatted(assetId, AssetLimits.MAX_SIGNATURES));
   }
 
-  /** The reason to reject a registration whose signatures do not fit; null if they do. */
+  /** Returns a rejection if a registration would give the asset too many signatures; else null. */
   @Nullable Outcome refusal(RegisterAsset command, EntryTime time) {
     Set<ByteString> all = carriedBy(command);
     if (all.isEmpty() || !time.has(Feature.SIGNATURE_LISTS)) {
@@ -158,7 +158,7 @@ public final class SignatureHandler {
           "signature_ids",
           "the signatures of the asset \"" + assetId + "\" have changed; list them again");
     }
-    // The rest is numbered again, because a new signature gets the count as its number.
+    // Renumber the remaining signatures, because the next one uses their count as its number.
     sql.update(DELETE, assetId);
     present.stream()
         .filter(signature -> !command.getSignatureIdsList().contains(id(signature)))
@@ -167,7 +167,7 @@ public final class SignatureHandler {
     return REMOVED;
   }
 
-  /** Returns whether the asset has the signature now. */
+  /** Adds a signature if it is new. Returns false if the asset already has too many. */
   @CanIgnoreReturnValue
   boolean add(String assetId, ByteString signature) {
     List<ByteString> present = of(sql, assetId);

@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Moves the registry to another store. No blob can be missed: an asset that is registered before
- * the last step must have a copy for that step to pass, and a later one must name the new store.
+ * Applies the steps of a move to another store. No blob can be missed: the final step requires a
+ * copy of every blob registered before it, and later registrations must name the new store.
  */
 final class StoreHandler {
   static final RegistryFeature<StoreHandler> FEATURE =
@@ -112,19 +112,22 @@ final class StoreHandler {
     sql.update("INSERT INTO former_uploads SELECT id FROM uploads WHERE asset_id = ''");
   }
 
-  /** Includes rows of stores that the cluster has left without a move. */
+  /**
+   * Points all rows at the target backend, including rows left from stores that were abandoned
+   * without a move.
+   */
   private void rewrite(int source, int target) {
-    // What was condemned in one store must not take the blob of another with it.
+    // A deletion pending in one store must not remove the same location from another.
     sql.update(
         "DELETE FROM blob_tombstones WHERE backend <> ? OR (state = 1 AND location IN (SELECT location FROM ("
             + StoreRows.NEEDED
             + ")))",
         source);
     sql.update("UPDATE blob_tombstones SET backend = ?", target);
-    // Their uploads begin again with new ones.
+    // Uploads in progress restart with new reservations.
     sql.update("DELETE FROM blob_reservations");
     String others = " WHERE backend <> ?1 AND " + StoreRows.STORED;
-    // Setting the location tells those who watch.
+    // Assigning the location to itself fires the trigger that notifies watchers.
     sql.update("UPDATE assets SET backend = ?1, location = location" + others, target);
     sql.update(
         "INSERT INTO kept_blobs SELECT location, ?1, last_backup FROM kept_blobs"

@@ -43,7 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Keeps deleted assets for a time, brings them back, and purges them. */
+/** Retains deleted assets for a while, and undeletes or purges them. */
 final class UndeleteHandler {
 
   /**
@@ -132,8 +132,8 @@ final class UndeleteHandler {
   }
 
   /**
-   * Counts as use, or the next collection would take the asset again. A set brings back its deleted
-   * members.
+   * Undeletes an asset, and a set's deleted members with it. This counts as use, or the next
+   * garbage collection would delete the asset again.
    */
   Outcome undelete(UndeleteAsset command, EntryTime time) {
     String id = command.getAssetId();

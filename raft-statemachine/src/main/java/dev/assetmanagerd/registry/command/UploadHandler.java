@@ -45,7 +45,7 @@ public final class UploadHandler {
   /** The same limit as for the labels and names of an asset. */
   static final int METADATA_BYTES_MAX = 512 << 10;
 
-  /** Several times the size of the state from which a digest can be continued. */
+  /** Limits the saved hash state of an upload. Real states are several times smaller. */
   static final int DIGEST_STATE_BYTES_MAX = 512;
 
   /** How long a completed upload is remembered. */
@@ -195,7 +195,7 @@ public final class UploadHandler {
     return appended(now(command.getUploadId(), time));
   }
 
-  /** A completed upload stays remembered. */
+  /** Aborts an open upload. A completed upload is left unchanged. */
   Outcome close(CloseUpload command, EntryTime time) {
     boolean open =
         rows.find(command.getUploadId(), time.clockMillis())

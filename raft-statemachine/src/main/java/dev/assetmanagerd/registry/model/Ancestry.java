@@ -11,9 +11,10 @@ import java.util.TreeMap;
 /**
  * The earlier states that a state of a VM descends from, as a version vector.
  *
- * <p>Sequence numbers alone cannot tell, because they repeat after a registry is restored or rolled
- * back. So each term of a leader has an epoch that no other copy of the registry uses, and a VM
- * remembers its last sequence number in each epoch. Changes below format level 9 have the epoch 0.
+ * <p>Sequence numbers alone cannot show descent, because they repeat after a registry is restored
+ * or rolled back. So each term of a leader has an epoch that no other copy of the registry uses,
+ * and a VM remembers its last sequence number in each epoch. Changes below format level 9 have the
+ * epoch 0.
  *
  * @param versions one for each epoch, the latest first; empty for an unknown VM
  */
@@ -32,7 +33,7 @@ public record Ancestry(List<VmVersion> versions) {
             : record.getAncestryList());
   }
 
-  /** The value of {@code VmNote.ancestry}, which a record of format level 8 does not have. */
+  /** Returns the versions to write into a recovery record; empty if all predate format level 9. */
   public List<VmVersion> stored() {
     return versions.stream().allMatch(version -> version.getEpoch() == 0) ? List.of() : versions;
   }

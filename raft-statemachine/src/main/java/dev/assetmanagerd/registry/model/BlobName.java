@@ -21,7 +21,7 @@ public record BlobName(String checksum, long number) {
    */
   public static final long FIRST_UNIQUE = 100_000_000;
 
-  /** Leaves room for 25 years. Later blobs get ordinary locations. */
+  /** The end of the range, reached after 25 years. Later blobs get ordinary locations. */
   public static final long END_OF_UNIQUE = 900_000_000;
 
   private static final Pattern CHECKSUM = Pattern.compile("[0-9a-f]{64}");
@@ -33,7 +33,7 @@ public record BlobName(String checksum, long number) {
     return CHECKSUM.matcher(text).matches();
   }
 
-  /** Empty if the location is not made of a checksum. */
+  /** Parses a location; empty if it is not derived from a checksum. */
   public static Optional<BlobName> parse(String location) {
     Matcher matcher = LOCATION.matcher(location);
     if (!matcher.matches()) {

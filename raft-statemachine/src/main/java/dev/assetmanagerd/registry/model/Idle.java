@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.model;
 
 /**
- * A minimum time without use.
+ * How long an asset must have been unused before garbage collection may delete it.
  *
  * @param seconds not negative. At least half of them must have passed on the cluster clock, because
  *     the wall clock may be wrong

@@ -18,7 +18,6 @@ public record RegistryEvents(
   /** The events of a registry that was never opened. */
   public static final RegistryEvents NONE = new RegistryEvents(0, 0, 0, 0, 0);
 
-  /** The sum of these and other events. */
   public RegistryEvents plus(RegistryEvents other) {
     return new RegistryEvents(
         leasesGranted + other.leasesGranted,

@@ -36,7 +36,6 @@ public sealed class RegistryException extends RuntimeException
     return DAMAGE.contains(primaryCode());
   }
 
-  /** Whether the disk was full. */
   public boolean isDiskFull() {
     return primaryCode() == SQLiteErrorCode.SQLITE_FULL.code;
   }

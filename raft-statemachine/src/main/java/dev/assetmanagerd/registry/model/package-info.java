@@ -1,5 +1,8 @@
 /**
- * The values that all layers of the registry share: queries, pages, positions, features and errors.
+ * Value types that all layers of the registry share: queries, pages, log positions and errors.
+ *
+ * <p>Start with {@code Feature}, which says what each format level adds, and {@code EntryTime},
+ * which is a command's only source of time. These values can be passed between threads.
  */
 @NullMarked
 package dev.assetmanagerd.registry.model;

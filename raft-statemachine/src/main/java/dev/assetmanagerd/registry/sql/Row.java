@@ -16,7 +16,7 @@ public final class Row {
     this.results = results;
   }
 
-  /** The column must be NOT NULL. */
+  /** Reads a text column, and throws if it is null. */
   public String text(int column) {
     try {
       String value = results.getString(column);
@@ -29,7 +29,7 @@ public final class Row {
     }
   }
 
-  /** The column must be NOT NULL. */
+  /** Reads a BLOB column, and throws if it is null. */
   public byte[] bytes(int column) {
     try {
       byte[] value = results.getBytes(column);
@@ -42,7 +42,6 @@ public final class Row {
     }
   }
 
-  /** Null if the column is null. */
   public @Nullable String textOrNull(int column) {
     try {
       return results.getString(column);
@@ -51,7 +50,7 @@ public final class Row {
     }
   }
 
-  /** 0 if the column is null. */
+  /** Reads an integer column; 0 if it is null. */
   public long integer(int column) {
     try {
       return results.getLong(column);
@@ -60,7 +59,7 @@ public final class Row {
     }
   }
 
-  /** The column must have 32-bit values only. */
+  /** Reads an integer column, and throws if the value does not fit into 32 bits. */
   public int small(int column) {
     return Math.toIntExact(integer(column));
   }

@@ -70,7 +70,7 @@ public final class Sql implements AutoCloseable {
     }
   }
 
-  /** Executes SQL without a result that is used only once, for example DDL. */
+  /** Executes a one-off statement, such as DDL, without caching it. */
   public void execute(String sql) {
     try (Statement statement = connection.createStatement()) {
       statement.execute(sql);

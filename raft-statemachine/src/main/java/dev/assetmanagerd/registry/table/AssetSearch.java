@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
 public final class AssetSearch {
   private static final int FEW = 1000;
 
-  /** How many rows are tried for each match that is wanted, before all candidates are collected. */
+  /**
+   * How many rows to scan in sort order per requested result, before using the filter's indexes.
+   */
   private static final int TRIED_PER_MATCH = 10;
 
   private static final String OF_TYPE = "(type = ?1 OR (?1 = 0 AND type" + SetRows.NO_FILE + "))";
@@ -44,7 +46,7 @@ public final class AssetSearch {
     }
   }
 
-  /** The numbers of matching rows as a JSON array. */
+  /** The count of matching rows, and their row numbers as a JSON array. */
   private record Matches(long count, String numbers) {}
 
   private final Sql sql;
@@ -150,7 +152,7 @@ public final class AssetSearch {
         : ids(all + " AND +a.number IN (" + candidates.get() + ")" + order, limit);
   }
 
-  /** The rows whose numbers a query selects, in its order. */
+  /** Returns a FROM clause for the rows whose numbers a subquery selects, keeping its order. */
   private String rowsOf(String numbers) {
     return "(" + numbers + ") AS n CROSS JOIN " + table + " ON a.number = n.number";
   }

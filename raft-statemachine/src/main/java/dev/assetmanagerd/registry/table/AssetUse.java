@@ -65,7 +65,7 @@ public final class AssetUse {
     return before(idle.seconds(), 1000, clockMillis);
   }
 
-  /** The same for half of the idle time. */
+  /** Like {@link #fully}, for half of the idle time. */
   static long half(Idle idle, long clockMillis) {
     return before(idle.seconds(), 500, clockMillis);
   }

@@ -6,12 +6,12 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.List;
 
-/** Moves assets between AVAILABLE and ERROR. A set follows its members. */
+/** Moves assets between AVAILABLE and ERROR. A set is in ERROR while any of its members is. */
 public record Availability(Sql sql, Tally tally, int formatLevel) {
   private static final int AVAILABLE = AssetStatus.ASSET_STATUS_AVAILABLE_VALUE;
   private static final int ERROR = AssetStatus.ASSET_STATUS_ERROR_VALUE;
 
-  /** Records that an asset's blob is missing. Returns whether that is new. */
+  /** Records that an asset's blob is missing. Returns whether its status changed. */
   @CanIgnoreReturnValue
   public boolean lose(String id) {
     boolean moved = move(id, AVAILABLE, ERROR);

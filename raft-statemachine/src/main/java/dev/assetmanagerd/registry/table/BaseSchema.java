@@ -19,7 +19,7 @@ import java.util.List;
  * </pre>
  *
  * <p>Enumerations are stored as the numbers of the protocol: status 2 is AVAILABLE, 3 is DELETING.
- * created_at, last_accessed_at and acquired_at are Unix seconds, for people. expires_at,
+ * created_at, last_accessed_at and acquired_at are Unix seconds, for display. expires_at,
  * released_at and recorded_at are milliseconds of the cluster clock. expires_at is null if a lease
  * has no end of its own.
  */
@@ -35,7 +35,7 @@ public final class BaseSchema {
           ) STRICT
           """,
           "INSERT INTO progress VALUES (1, 0, -1, 0)",
-          // With a rowid, because the rows are too long for the inner pages of a tree without.
+          // Keeps its rowid, because WITHOUT ROWID is inefficient for long rows.
           """
           CREATE TABLE assets (
             id TEXT NOT NULL PRIMARY KEY,
@@ -190,7 +190,7 @@ public final class BaseSchema {
           ) STRICT, WITHOUT ROWID
           """,
           "CREATE INDEX released_leases_by_age ON released_leases (released_at, lease_id)",
-          // With a rowid, because an outcome may be long.
+          // Keeps its rowid, because WITHOUT ROWID is inefficient for long outcomes.
           """
           CREATE TABLE replies (
             key TEXT NOT NULL PRIMARY KEY,
@@ -208,7 +208,7 @@ public final class BaseSchema {
   public static final List<List<String>> STEPS =
       List.of(FIRST, LEASES_AND_REPLIES, BlobSchema.STEP, UploadSchema.STEP, CHECKSUMS);
 
-  /** Their part of the state hash. The steps create them. */
+  /** The base tables as the state hash reads them. {@link #STEPS} creates them. */
   public static final List<Table> HASHED =
       List.of(
           table(

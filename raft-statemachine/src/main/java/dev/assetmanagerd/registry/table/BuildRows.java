@@ -87,7 +87,7 @@ public final class BuildRows {
     return sql.first(BY_KEY, BuildRows::fromRow, key).map(this::withLabels);
   }
 
-  /** The selector of every other build has its image. */
+  /** Whether the build is a pull. Only pulls have an empty selector. */
   public static boolean isPull(Build build) {
     return build.getSelectorCount() == 0;
   }
@@ -189,7 +189,7 @@ public final class BuildRows {
         made.add(build);
       }
     }
-    // Another asset may have taken the id of a pull, or have its source as a label.
+    // Match pulls only by build id, because an unrelated asset may share their id or source.
     made.removeIf(
         build ->
             isPull(build)

@@ -17,7 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Reads and writes channels. Below their format level, it finds none. */
+/** Reads and writes channels. Finds none if the format level predates them. */
 public final class ChannelRows {
   /** How many moves of a channel are remembered. */
   public static final int HISTORY_MAX = 100;
@@ -45,10 +45,10 @@ public final class ChannelRows {
   private static final String HOLD =
       "INSERT INTO channel_assets (name, role, asset_id) VALUES (?, ?, ?)";
 
-  /** Why a channel keeps an asset. */
+  /** Why a channel protects an asset from garbage collection. */
   public enum Role {
     TARGET(1),
-    /** The channel moves to it when the hosts are warm. */
+    /** The channel will move to this asset once the hosts have prefetched it. */
     NEXT(2),
     EARLIER(3);
 
@@ -63,7 +63,7 @@ public final class ChannelRows {
     }
   }
 
-  /** A channel that keeps an asset. */
+  /** A channel that protects an asset from garbage collection. */
   public record Holder(String channel, Role role) {}
 
   private final Sql sql;
@@ -74,14 +74,16 @@ public final class ChannelRows {
     this.exist = Feature.CHANNELS.isIn(formatLevel);
   }
 
-  /** The id that an id or a channel stands for. A channel without a target stands for itself. */
+  /**
+   * Resolves a channel to its target's id. Asset ids and channels without a target are unchanged.
+   */
   public String resolve(String reference) {
     return exist && ChannelRules.isName(reference)
         ? sql.first(TARGET, row -> row.text(1), reference).orElse(reference)
         : reference;
   }
 
-  /** The rejection of an id or a channel that stands for no asset. */
+  /** Builds the rejection for an asset id or channel that does not resolve to an asset. */
   public Outcome notFound(String field, String reference) {
     return exist && ChannelRules.isName(reference)
         ? Outcomes.rejected(
@@ -100,7 +102,7 @@ public final class ChannelRows {
     return exist ? sql.list(ALL, ChannelRows::channel) : List.of();
   }
 
-  /** The channels that wait for warm hosts, by name. */
+  /** Lists the channels whose move is waiting for hosts to prefetch, sorted by name. */
   public List<Channel> warming() {
     return exist ? sql.list(WARMING, ChannelRows::channel) : List.of();
   }
@@ -136,7 +138,8 @@ public final class ChannelRows {
   }
 
   /**
-   * The checksums of all targets of the channels that keep an asset, each channel's latest first.
+   * Returns the checksums of other versions of an asset: the other targets in the history of its
+   * channels, each channel's latest first.
    */
   public List<String> otherTargets(String assetId) {
     return holders(assetId).stream()
@@ -174,7 +177,10 @@ public final class ChannelRows {
         .forEach(id -> sql.updateOne(HOLD, name, Role.EARLIER.number, id));
   }
 
-  /** The present move, the moves that rollbacks return to, and then the whole history. */
+  /**
+   * Orders moves by how likely they are to be needed: the current one, the chain of rollback
+   * targets, then the whole history.
+   */
   private static Stream<Move> waysBack(List<Move> history) {
     Map<Long, Move> byRevision = Maps.uniqueIndex(history, Move::getRevision);
     return Stream.concat(

@@ -35,7 +35,7 @@ public final class Collectable {
   private static final String NO_SET =
       " AND NOT EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id)";
 
-  /** The snapshots of VMs go when they expire, however long they were idle. */
+  /** Excludes VM saves, which are deleted by their retention policy rather than by idle time. */
   private static final String NO_VM =
       " AND NOT EXISTS (SELECT 1 FROM snapshots AS v WHERE v.id = a.id AND vm <> '')";
 

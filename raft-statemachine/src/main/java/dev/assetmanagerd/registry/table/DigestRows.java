@@ -4,7 +4,7 @@ import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 
-/** The sparse digests of blobs, by their checksums. Below their format level, there are none. */
+/** Maps blobs' checksums to their sparse digests. Empty if the format level predates them. */
 public record DigestRows(Sql sql, int formatLevel) {
   public static final Table TABLE =
       Table.table(
@@ -23,12 +23,12 @@ public record DigestRows(Sql sql, int formatLevel) {
   private static final String PUT =
       "INSERT OR REPLACE INTO sparse_digests SELECT ?1, ?2 FROM assets WHERE checksum = ?1 LIMIT 1";
 
-  /** Returns an empty text if there is none. */
+  /** Returns the sparse digest for a checksum, or an empty string. */
   public String of(String checksum) {
     return find("SELECT digest FROM sparse_digests WHERE checksum = ?", checksum);
   }
 
-  /** Returns an empty text if no blob has this digest. */
+  /** Returns the checksum for a sparse digest, or an empty string. */
   public String checksumOf(String digest) {
     return find("SELECT checksum FROM sparse_digests WHERE digest = ? LIMIT 1", digest);
   }
@@ -39,7 +39,7 @@ public record DigestRows(Sql sql, int formatLevel) {
         : "";
   }
 
-  /** Does nothing without a digest, or without an asset that has the checksum. */
+  /** Stores a sparse digest, unless it is empty or no asset has the checksum. */
   public void put(String checksum, String digest) {
     if (BlobName.isChecksum(digest)) {
       sql.update(PUT, checksum, digest);

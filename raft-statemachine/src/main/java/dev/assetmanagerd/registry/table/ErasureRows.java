@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The VMs that were erased, and the blobs that an erasure must find. Below their format level,
- * there are none.
+ * Records erased VMs, and the leftover blobs that erasing a VM must also delete. Empty if the
+ * format level predates VMs.
  */
 public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
   /** The blobs of a VM's deleted saves, and of its uploads that have not become saves. */
@@ -37,7 +37,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
           "CREATE TABLE erasures (number INTEGER PRIMARY KEY, name TEXT NOT NULL, clock_millis INTEGER NOT NULL, record BLOB NOT NULL) STRICT",
           "CREATE INDEX erasures_by_name ON erasures (name, number)");
 
-  /** Each save rewrites its VM's recovery record, so that must stay small. */
+  /** Limits the leftover blobs listed in a recovery record, because every save rewrites it. */
   private static final int MAX_FORMER_IN_RECORD = 1000;
 
   public ErasureRows(Sql sql, EntryTime time) {
@@ -48,14 +48,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     return Feature.VMS.isIn(formatLevel);
   }
 
-  /** Does nothing without a VM. */
+  /** Records a blob that erasing the VM must delete. Does nothing if {@code vm} is empty. */
   public void addFormer(String vm, String location) {
     if (exist() && !vm.isEmpty()) {
       sql.update("INSERT OR IGNORE INTO former_blobs VALUES (?, ?)", location, vm);
     }
   }
 
-  /** Call it when the blob belongs to a save of the VM. */
+  /** Stops tracking a blob as a leftover, because it now belongs to one of the VM's saves. */
   public void removeFormer(String vm, String location) {
     sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
   }
@@ -66,7 +66,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     }
   }
 
-  /** Whether the store may still have these bytes of a deleted save. */
+  /** Whether the store may still hold a deleted save's blob with this checksum. */
   public boolean isFormer(String checksum) {
     return exist()
         && BlobName.isChecksum(checksum)
@@ -117,8 +117,9 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * The registry that erased a VM may have been outdated. Then it knew neither the VM's last saves,
-   * which are erased too, nor other VMs of the same name, which are not.
+   * Whether an erasure applies to a recovery record. The registry that erased the VM may have been
+   * outdated, so the erasure also covers saves that it did not know, but not other VMs of that
+   * name.
    */
   private boolean covers(Erasure erasure, VmNote record) {
     String name = record.getName();
@@ -148,7 +149,10 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
                     .formatted(name));
   }
 
-  /** Revisions start again in a new cluster, so they alone cannot identify a VM. */
+  /**
+   * Whether an erasure applies to this VM. The revision alone cannot decide that, because revisions
+   * restart in a new cluster.
+   */
   public static boolean covers(Erasure erasure, VmRecord vm) {
     return (erasure.getUid().isEmpty()
             || erasure.getUid().equals(VmRows.uid(erasure.getName(), vm)))
@@ -157,7 +161,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         && vm.getCreatedAt() <= erasure.getErasedAt();
   }
 
-  /** Gives an erasure its number, and forgets two old ones. */
+  /** Numbers and stores an erasure, and prunes up to two expired ones. */
   public void add(Erasure.Builder erasure, long wallSeconds) {
     // Agents remember the last number, so a registry that was rolled back must not repeat it.
     long least = Feature.LASTING_ERASURE.isIn(formatLevel) ? wallSeconds * 1000 : 0;
@@ -205,7 +209,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             .isPresent();
   }
 
-  /** The sets that need a blob, also deleted ones; a save as its VM. */
+  /** Lists the live and deleted sets that use a blob. A save is listed as {@code vm:NAME}. */
   public List<String> holders(String location, int limit) {
     List<String> holders =
         new ArrayList<>(

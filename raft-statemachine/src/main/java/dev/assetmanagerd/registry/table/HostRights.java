@@ -5,8 +5,8 @@ import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
- * What a confined caller may know of VMs: those that are assigned to its host, and templates. A
- * template is a snapshot that a channel has.
+ * Decides which VM data a caller may access under {@code CONFINE_VMS}: that of the VMs assigned to
+ * its host, and templates. A template is a save that a channel points to.
  *
  * @param host empty for a caller that has no VMs
  */
@@ -46,9 +46,7 @@ public record HostRights(ReadContext context, String host) {
             .isPresent();
   }
 
-  /**
-   * Whether an id is that of a snapshot, or of a snapshot's file, that the caller must not have.
-   */
+  /** Whether the id names a save, or a file of a save, that the caller may not access. */
   public boolean hides(String id) {
     return isOfSnapshot(id)
         && !(hasVms()
@@ -71,7 +69,7 @@ public record HostRights(ReadContext context, String host) {
                 .isPresent());
   }
 
-  /** Whether an asset that the caller may have has these bytes. */
+  /** Whether the caller may access any asset with this checksum. */
   public boolean hasBytes(String checksum) {
     return context
         .sql()

@@ -17,7 +17,8 @@ import java.util.List;
 public final class KeptBlobs {
 
   /**
-   * The blobs of snapshots that have come since the last backup. They go without waiting for it.
+   * The blobs of saves made since the last backup. No backup needs them, so none delays their
+   * deletion.
    */
   public static final Table UNLISTED =
       Table.table(
@@ -92,15 +93,15 @@ public final class KeptBlobs {
   }
 
   /**
-   * Decides on a blob that has just lost an asset. Returns whether it is condemned. Bytes on the
-   * web are never deleted.
+   * Marks a deleted asset's blob for deletion unless something still needs it, and returns whether
+   * it did. Files on web servers are never deleted.
    */
   @CanIgnoreReturnValue
   public boolean condemnUnlessNeeded(int backend, String location, EntryTime time) {
     if (isOfOthers(backend, location) || new DeletedRows(sql, time).holds(backend, location)) {
       return false;
     }
-    // Whoever has reserved it may come to nothing, and then it must not be swept up.
+    // Record the blob for backups even if it is reserved, because that upload may fail.
     boolean needed =
         keepForBackups(backend, location, time.formatLevel())
             || blobs.reserved(backend, location, time.clockMillis());
@@ -110,7 +111,7 @@ public final class KeptBlobs {
     return !needed;
   }
 
-  /** Whether only deleted assets keep a blob from being condemned. */
+  /** Whether purging the deleted assets that use a blob would also delete the blob. */
   public boolean goesWithDeleted(int backend, String location, EntryTime time) {
     return !isOfOthers(backend, location)
         && !anyBackup(time.formatLevel())
@@ -153,7 +154,9 @@ public final class KeptBlobs {
         && !isKept(blob.backend(), blob.location(), time.formatLevel());
   }
 
-  /** Whether there are backups, and none can list the blob of a new asset. A running one might. */
+  /**
+   * Whether backups exist but none can refer to this new asset's blob. False while one is running.
+   */
   public boolean isNewToBackups(Asset asset, EntryTime time) {
     return anyBackup(time.formatLevel())
         && !isBackupRunning(time)
@@ -162,8 +165,8 @@ public final class KeptBlobs {
   }
 
   /**
-   * A restored registry lists the backup that it came from as pending, because it was copied at
-   * that time. That backup belongs to the earlier lineage, and lists no later blob.
+   * Whether a backup of this lineage is in progress. A restored registry shows its own source
+   * backup as pending, but that one belongs to the earlier lineage and is ignored.
    */
   private boolean isBackupRunning(EntryTime time) {
     List<String> lineages =
@@ -182,7 +185,7 @@ public final class KeptBlobs {
     sql.update("INSERT OR IGNORE INTO unlisted_blobs VALUES (?)", asset.getLocation());
   }
 
-  /** Call it when a backup begins. */
+  /** Treats all existing blobs as needed by backups. Call this when a backup begins. */
   public void listAll(EntryTime time) {
     if (time.has(Feature.SNAPSHOTS)) {
       sql.update("DELETE FROM unlisted_blobs");

@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes leases. The commands check the rules before.
+ * Writes leases. Callers must have validated the command.
  *
  * <p>{@code assets.lease_count} always equals the number of the asset's rows in {@code leases}.
  * Only this class and {@code DeletionHandler} change the two, and always together. Triggers
@@ -103,7 +103,7 @@ public final class LeaseBook {
     tally.leaseGranted();
   }
 
-  /** Writes a lease of another registry. Its asset must be AVAILABLE. */
+  /** Inserts an imported lease. Its asset must be AVAILABLE. */
   public void restore(ImportedLease lease, EntryTime time) {
     sql.updateOne(COUNT, lease.getAssetId());
     Life life = new Life(lease.getRemainingMillis(), null);

@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Knows through which agent each lease and session was made, and confines hosts to their own. */
+/** Records which host created each lease and session, and restricts confined hosts to their own. */
 public final class LeaseHosts {
   /**
-   * A condition for the column host. Older agents send no HOST_ID, and keep their leases when they
-   * are upgraded. An empty host stands for any: nobody knows whose VMs have the leases that are
-   * imported, or older than these tables.
+   * An SQL condition: the row belongs to the host {@code ?2}. It also matches rows from before an
+   * agent was upgraded to send its HOST_ID. An empty host matches everyone, because the owner of an
+   * imported or older lease is unknown.
    */
   public static final String IS_OWN =
       "(host IN (?2, '') OR (substr(host, -1) = ' ' AND instr(?2, host) = 1))";
@@ -55,14 +55,14 @@ public final class LeaseHosts {
         limit);
   }
 
-  /** Lets any host change a new lease. */
+  /** Records an imported lease without a host, so that any host may change it. */
   public void recordImported(String leaseId, EntryTime time) {
     if (time.has(Feature.HOSTS)) {
       sql.updateOne("INSERT INTO lease_hosts VALUES (?, '')", leaseId);
     }
   }
 
-  /** Notes the host of what a command has made. */
+  /** Records the calling host as the owner of the leases or session that a command created. */
   public void record(Command command, Outcome outcome) {
     String host = command.getOrigin().getHost();
     if (host.isEmpty()) {
@@ -81,12 +81,12 @@ public final class LeaseHosts {
     }
   }
 
-  /** Rejects a confined command that names a lease or a session of somebody else. */
+  /** Rejects a command from a confined host that names a lease or session it does not own. */
   public Optional<Outcome> refusal(Command command, EntryTime time) {
     if (time.confinedTo().isEmpty()) {
       return Optional.empty();
     }
-    // All but those of the command's own kind are empty.
+    // The getters for other kinds of command return empty defaults.
     Stream<String> leases =
         Stream.of(
                 List.of(command.getReleaseAsset().getLeaseId()),

@@ -69,10 +69,8 @@ public final class LeaseQueries {
   }
 
   /**
-   * The checksums of leased assets among those given. Includes expired leases that no command has
-   * ended.
-   *
-   * @param checksums each is looked up
+   * Returns those checksums that belong to a leased asset. Expired leases count until they are
+   * removed.
    */
   public List<String> leasedChecksums(Collection<String> checksums) {
     return checksums.stream()

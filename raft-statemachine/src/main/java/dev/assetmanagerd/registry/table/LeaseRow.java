@@ -87,7 +87,7 @@ public record LeaseRow(
     return endsAt == null || endsAt > clockMillis;
   }
 
-  /** Returns a copy with another end. */
+  /** Returns a copy with a new TTL and expiry time. */
   public LeaseRow renewed(long newTtlMillis, long newEndsAt) {
     return new LeaseRow(id, assetId, acquiredBy, acquiredAt, newTtlMillis, newEndsAt, sessionId);
   }

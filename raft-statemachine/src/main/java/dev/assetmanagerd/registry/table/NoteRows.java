@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Which VMs need a new note in the store, and which cluster owns that store. Below their format
- * level, there are none.
+ * Tracks which VMs need a new recovery record in the store, and which cluster owns the store. Empty
+ * if the format level predates VMs.
  */
 public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
   public static final int MAX_GENERATION = 1 << 18;
@@ -25,20 +25,22 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
           "IIB",
           "CREATE TABLE store_owner (id INTEGER PRIMARY KEY CHECK (id = 1), generation INTEGER NOT NULL, record BLOB NOT NULL) STRICT");
 
-  /** How long a deleted VM refuses late pauses, and stays deleted after the restore of a backup. */
+  /**
+   * How long a VM's deletion is remembered, to reject late saves and to survive a backup restore.
+   */
   public static final long TOMBSTONE_MILLIS = 90L * 24 * 60 * 60 * 1000;
 
   private static final int CLOCK_BITS = 44;
 
   /**
-   * Where a VM's note stands.
+   * How up to date a VM's recovery record is.
    *
-   * @param sequence of its present state
-   * @param noted the last sequence that the store is known to have
+   * @param sequence the sequence number of the VM's current state
+   * @param noted the latest sequence number known to be in the store
    */
   public record State(long sequence, long noted) {}
 
-  /** The parts of a record that a recovery needs. Hosts report the others again. */
+  /** Strips a VM's record down to what recovery needs. Hosts report the rest again. */
   public static VmRecord essentials(VmRecord record) {
     VmRecord.Builder vm = record.toBuilder().clearEndsAt().clearPending().clearEndedClaims();
     if (vm.hasOwner()) {
@@ -67,14 +69,18 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * The lowest sequence for a change now. It exceeds all that earlier owners of the store can use.
+   * Returns the lowest sequence number for a new change, above any that the store's earlier owners
+   * use.
    */
   public long leastSequence() {
     return ((long) owner().map(StoreOwner::getGeneration).orElse(0) << CLOCK_BITS)
         + Math.min(clockMillis, (1L << CLOCK_BITS) - 1);
   }
 
-  /** Call it when a VM or its saves have changed. */
+  /**
+   * Advances a VM's sequence number, so that its recovery record is rewritten. Call this whenever
+   * the VM or its saves change.
+   */
   public void changed(String name) {
     if (exist()) {
       sql.update(
@@ -87,7 +93,7 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
     return new AncestryRows(sql, formatLevel);
   }
 
-  /** A version that the VM's next state includes, and no earlier one. */
+  /** Returns a version that will be in the VM's ancestry after its next change, but not before. */
   VmVersion nextVersion(String name) {
     return Ancestry.version(
         ancestry().epoch(),
@@ -118,7 +124,7 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
         "UPDATE vms SET noted = max(noted, ?1) WHERE name = ?2 AND sequence >= ?1", sequence, name);
   }
 
-  /** Gives a recovered VM the sequence of its note. */
+  /** Gives a recovered VM the sequence number of its recovery record. */
   public void recovered(String name, long sequence) {
     sql.update("UPDATE vms SET sequence = ?1, noted = ?1 WHERE name = ?2", sequence, name);
   }
@@ -129,7 +135,7 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
     }
   }
 
-  /** The VMs whose last change may lack its note, by name. */
+  /** Lists the VMs whose recovery record may be out of date, sorted by name. */
   public List<String> unnoted(String after, int limit) {
     return names(
         "SELECT name FROM vms INDEXED BY vms_unnoted WHERE sequence > noted AND name > ? ORDER BY name LIMIT ?",
@@ -143,14 +149,14 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
         : sql.integer("SELECT count(*) FROM vms INDEXED BY vms_unnoted WHERE sequence > noted");
   }
 
-  /** The VMs whose note in the store may still name a blob that they have given up. */
+  /** Lists the VMs that no longer use a blob, but whose recovery record may still refer to it. */
   public List<String> stillNaming(String location) {
     return names(
         "SELECT vm FROM former_blobs CROSS JOIN vms ON name = vm WHERE location = ? AND sequence > noted",
         location);
   }
 
-  /** VMs that were deleted long ago. */
+  /** Lists the VMs deleted more than {@link #TOMBSTONE_MILLIS} ago that have no saves left. */
   public List<String> forgettable(int limit) {
     return names(
         "SELECT name FROM vms WHERE ends_at < ? AND NOT EXISTS (SELECT 1 FROM snapshots WHERE vm = name) ORDER BY ends_at, name LIMIT ?",
@@ -158,7 +164,7 @@ public record NoteRows(Sql sql, int formatLevel, long clockMillis) {
         limit);
   }
 
-  /** Does nothing if the VM has changed since. */
+  /** Removes the row of a long-deleted VM, unless it has changed since {@code sequence}. */
   public void forget(String name, long sequence) {
     if (sql.update(
             "DELETE FROM vms WHERE name = ? AND sequence = ? AND ends_at < ? AND NOT EXISTS (SELECT 1 FROM snapshots WHERE vm = name)",

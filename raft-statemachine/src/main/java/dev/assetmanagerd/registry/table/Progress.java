@@ -6,7 +6,7 @@ import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
- * The position of a database.
+ * How far the registry has applied the Raft log.
  *
  * @param applied the last log entry that it contains
  * @param clock the cluster clock at that entry

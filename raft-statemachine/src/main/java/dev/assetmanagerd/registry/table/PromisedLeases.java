@@ -6,8 +6,9 @@ import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
- * The leases of snapshots that are still on their way. A caller has their ids already, and may
- * release them anywhere. A promise ends when its lease is released or taken.
+ * Tracks the leases promised for pending saves. The caller already has the lease's id, and may
+ * release it through any node before the upload finishes. A promise ends when its lease is released
+ * or granted.
  */
 public record PromisedLeases(Sql sql, EntryTime time) {
   public static final Table TABLE =
@@ -27,7 +28,7 @@ public record PromisedLeases(Sql sql, EntryTime time) {
           "CREATE INDEX promised_leases_by_holder ON promised_leases (holder, ended, id)",
           "CREATE INDEX promised_leases_by_time ON promised_leases (forget_at, id)");
 
-  /** Each attempt to upload the snapshot renews the promise. */
+  /** How long a promise is remembered after the last attempt to upload its save. */
   private static final long KEPT_MILLIS = 7 * 24 * 3_600_000L;
 
   public void add(String id, String holder) {
@@ -47,7 +48,7 @@ public record PromisedLeases(Sql sql, EntryTime time) {
             .isPresent();
   }
 
-  /** Returns whether there was such a promise, and it had not ended. */
+  /** Ends a promise. Returns false if it is unknown or has already ended. */
   @CanIgnoreReturnValue
   public boolean end(String id) {
     return time.has(Feature.SNAPSHOTS)

@@ -11,7 +11,9 @@ import dev.assetmanagerd.registry.sql.Sql;
  * for that costs much less than four deletions.
  */
 public final class Pruning {
-  /** Rows of each table: more than an entry usually adds, or the tables would grow under load. */
+  /**
+   * Rows deleted per table and entry. Must exceed what an entry usually adds, or the tables grow.
+   */
   private static final int ROWS_MAX = 1024;
 
   private static final int ROWS_BELOW_LEVEL_3_MAX = 256;

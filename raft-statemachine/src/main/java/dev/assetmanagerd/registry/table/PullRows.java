@@ -7,7 +7,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.StoredMessages;
 import java.util.Optional;
 
-/** The orders of pulls, and the metadata of the images that the leader has built. */
+/** Stores the requests of pulls, and the metadata of the images that the leader has built. */
 public final class PullRows {
   private PullRows() {}
 
@@ -24,7 +24,7 @@ public final class PullRows {
         : Optional.empty();
   }
 
-  /** An asset keeps the metadata that it has. */
+  /** Stores an asset's metadata, unless it already has some. */
   public static void addMetadata(Sql sql, String assetId, ByteString json) {
     if (!json.isEmpty()) {
       sql.update("INSERT OR IGNORE INTO asset_metadata VALUES (?, ?)", assetId, json.toByteArray());

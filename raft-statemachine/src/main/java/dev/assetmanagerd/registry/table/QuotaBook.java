@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Accepted commands never bring used and reserved amounts together above a limit. Registering an
  * asset checks the limits again, even with a reservation. A quota is only exceeded if an operator
- * sets it below the present use, by imports, which ignore quotas, or by the snapshots that saves
- * have replaced.
+ * sets it below the present use, by imports, which ignore quotas, or by replaced saves that await
+ * deletion.
  */
 public final class QuotaBook {
   private static final String COUNT =
@@ -57,7 +57,9 @@ public final class QuotaBook {
     this.rows = new QuotaRows(sql);
   }
 
-  /** Whether a command that existed before quotas uses them. */
+  /**
+   * Whether the command sets quota fields, and so needs the format level that introduced quotas.
+   */
   public static boolean isNeededBy(Command command) {
     return switch (command.getKindCase()) {
       case REGISTER_ASSET -> !command.getRegisterAsset().getQuotaReservationId().isEmpty();
@@ -88,7 +90,7 @@ public final class QuotaBook {
   }
 
   /**
-   * The same for several assets that come together, with their owners.
+   * Returns a rejection if these assets together would exceed a quota; otherwise null.
    *
    * @param set the command that registers them, if they are a set
    */
@@ -126,7 +128,7 @@ public final class QuotaBook {
     return sums;
   }
 
-  /** Counts a new asset. */
+  /** Records a new asset's owner, and adds the asset to the usage of its quotas. */
   public void added(Asset asset, String owner, EntryTime time) {
     if (!time.has(Feature.QUOTAS)) {
       return;
@@ -137,7 +139,7 @@ public final class QuotaBook {
     count(owner, asset.getLabelsMap(), asset.getSizeBytes(), 1, time);
   }
 
-  /** No longer counts an asset that was marked as DELETING. */
+  /** Subtracts an asset that was marked as DELETING from the usage of its quotas. */
   public void gone(Asset.Builder asset, EntryTime time) {
     if (time.has(Feature.QUOTAS)) {
       count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1, time);
@@ -207,11 +209,11 @@ public final class QuotaBook {
   public record Reservation(long bytes, @Nullable Outcome refusal) {}
 
   /**
-   * Reserves room for an upload in all quotas that apply to it. Repeating this with the same id
+   * Reserves space for an upload in all quotas that apply to it. Repeating this with the same id
    * extends the reservation and never reduces it, because two commands of one upload may be applied
    * in the wrong order.
    *
-   * <p>A save reserves only what it needs beyond the snapshots that it replaces.
+   * <p>A save reserves only what it needs beyond the saves that it replaces.
    */
   @CheckReturnValue
   public Reservation reserve(ReserveQuota command, EntryTime time) {

@@ -18,9 +18,8 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
 
   private static final String ANY_END = "*";
 
-  /** The subject of a quota, as stored; see {@link QuotaSchema}. */
+  /** The subject of a quota as stored. {@code QuotaHandler} documents the columns. */
   public record Key(int kind, String name, String value) {
-    /** Converts a valid subject. */
     public static Key of(Subject subject) {
       if (subject.hasLabel()) {
         return new Key(LABEL, subject.getLabel().getKey(), subject.getLabel().getValue());
@@ -40,7 +39,7 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
       };
     }
 
-    /** A short, unique text. */
+    /** Identifies the subject in audit events. */
     public String id() {
       return switch (kind) {
         case CALLER -> name;
@@ -49,7 +48,7 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
       };
     }
 
-    /** A text for people. */
+    /** Describes the subject in error messages. */
     @Override
     public String toString() {
       return switch (kind) {
@@ -69,7 +68,10 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
         row.integer(7));
   }
 
-  /** Leaves out what is about to go, but no more than the limits: a lease can still keep it. */
+  /**
+   * Returns a copy whose usage excludes assets about to be deleted. The credit is capped at the
+   * quota's limits, because a lease could still prevent the deletion.
+   */
   QuotaRow less(@Nullable Amount credit) {
     return credit == null
         ? this
@@ -93,7 +95,6 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
         .build();
   }
 
-  /** An amount of a quota. */
   public record Amount(long bytes, long assets) {
     Amount plus(Amount other) {
       return new Amount(bytes + other.bytes, assets + other.assets);

@@ -25,7 +25,7 @@ public final class QuotaRows {
 
   private static final String VIA = " via ";
 
-  /** A condition for the column owner: the caller ?1, directly or through an agent. */
+  /** An SQL condition: the owner is the caller {@code ?1}, directly or through an agent. */
   public static final String OWNED =
       "(owner = ?1 OR (owner >= ?1 || ' via ' AND owner < ?1 || ' via!'))";
 

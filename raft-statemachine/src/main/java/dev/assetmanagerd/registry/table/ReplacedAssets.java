@@ -15,11 +15,12 @@ import java.util.stream.Collectors;
 
 /** Finds the assets that the leader will delete once a VM has its next save. */
 record ReplacedAssets(Sql sql, EntryTime time) {
-  /** Bounds the work of one command while the leader is behind. */
+  /** Limits how many saves awaiting deletion one command examines. */
   private static final int MAX_WAITING = 256;
 
   /**
-   * Includes what earlier saves of any VM have replaced, because the VMs of a quota pause together.
+   * Lists the assets that can be deleted after this save. Includes other VMs' replaced saves that
+   * still await deletion, because VMs that share a quota are often saved together.
    */
   List<Asset> after(RegisterSetOrBuilder save) {
     if (!time.has(Feature.VMS) || save.getSnapshot().getVm().isEmpty()) {

@@ -35,7 +35,9 @@ public final class Replies {
     this.sql = sql;
   }
 
-  /** The outcome of a command that must not be applied because of its key; null to apply it. */
+  /**
+   * Returns the original outcome for a repeated key, a rejection for a misused one, or null if new.
+   */
   public @Nullable Outcome replayOrReject(IdempotencyKey key, long clockMillis) {
     if (key.getKey().isEmpty()) {
       return Outcomes.invalid("idempotency.key", "the idempotency key is empty");

@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
 
 /** The filters of a search as SQL. Users' text only ever becomes a parameter. */
 public final class SearchFilter {
-  /** Shorter words would begin some checksum by chance. */
+  /** The shortest word tried as an id or checksum prefix. Shorter ones would match by chance. */
   private static final int PREFIX_CHARS_MIN = 6;
 
   private static final int TRIGRAMS_MAX = 32;
@@ -42,13 +42,13 @@ public final class SearchFilter {
   private final List<Object> parameters = new ArrayList<>();
   private final List<String> conditions = new ArrayList<>(List.of("a.status <> 3"));
 
-  /** Conditions that an index answers; the ones that fewest assets satisfy come first. */
+  /** Selective conditions that can use an index, the most selective first. */
   private final List<String> narrow = new ArrayList<>();
 
-  /** Parts of an FTS5 query. An asset that has all words in its text matches each. */
+  /** The terms of the FTS5 query, all of which an asset's search text must match. */
   private final Set<String> inText = new LinkedHashSet<>();
 
-  /** Conditions that indexes answer. An asset that matches a word beside its text satisfies one. */
+  /** Indexed conditions for matching a word outside the search text: by channel, id or checksum. */
   private final List<String> besideTheText = new ArrayList<>();
 
   SearchFilter(ReadContext context, FindAssetsRequest request) {
@@ -97,8 +97,8 @@ public final class SearchFilter {
   }
 
   /**
-   * Whoever names ids, or looks for damage, also means the files of sets. If there are none, the
-   * condition is left out: it makes SQLite read each row that an offset skips.
+   * Whether to exclude the files of sets. Searches by id or for damaged assets include them. If no
+   * such files exist, the condition is omitted, because it makes SQLite read every skipped row.
    */
   private boolean hidesFiles(FindAssetsRequest request) {
     return request.getIdsCount() == 0
@@ -107,7 +107,6 @@ public final class SearchFilter {
             > 0;
   }
 
-  /** The words of a search text. */
   public static List<String> words(String text) {
     return Splitter.on(CharMatcher.whitespace())
         .omitEmptyStrings()
@@ -142,7 +141,7 @@ public final class SearchFilter {
     addTrigrams(Ascii.toLowerCase(key + "=" + value));
   }
 
-  /** Adds trigrams that cover a text. Overlapping ones would cost more than they sort out. */
+  /** Adds just enough trigrams to cover a text. More would cost more time than they save. */
   private void addTrigrams(String text) {
     int[] characters = text.codePoints().limit(SearchIndex.VALUE_CHARS).toArray();
     if (characters.length >= 3) {
@@ -151,7 +150,7 @@ public final class SearchFilter {
       }
     } else if (indexed) {
       List<String> any = sql.list(BEGINNING_WITH, row -> quoted(row.text(1)), text, TRIGRAMS_MAX);
-      if (any.size() < TRIGRAMS_MAX) { // otherwise the word is too common to sort much out
+      if (any.size() < TRIGRAMS_MAX) { // otherwise the word is too common to narrow the search
         inText.add(any.isEmpty() ? NOWHERE : "(" + String.join(" OR ", any) + ")");
       }
     }
@@ -165,7 +164,7 @@ public final class SearchFilter {
     return "(%1$s >= %2$s AND %1$s < %2$s || char(127))".formatted(column, bind(prefix));
   }
 
-  /** Returns SQL for a value. */
+  /** Adds a query parameter, and returns its placeholder. */
   String bind(Object value) {
     parameters.add(value);
     return "?" + parameters.size();
@@ -185,8 +184,8 @@ public final class SearchFilter {
   }
 
   /**
-   * A query for the numbers of all rows that may match, if indexes can tell. It may have a number
-   * more than once.
+   * Returns an indexed query for the numbers of all rows that may match, possibly with duplicates.
+   * Empty if no index can narrow the search.
    */
   Optional<String> candidates() {
     String where = "SELECT a.number FROM asset_texts AS a WHERE ";

@@ -9,7 +9,7 @@ import dev.assetmanagerd.registry.sql.Sql;
  * index of its trigrams, and an index for each order.
  */
 public final class SearchIndex {
-  /** Values are cut, so that long labels do not slow down apply. */
+  /** Label values are truncated to this length, so that indexing does not slow the apply thread. */
   static final int VALUE_CHARS = 256;
 
   private static final String COLUMNS =
@@ -42,8 +42,8 @@ public final class SearchIndex {
           "asset_texts",
           "SELECT " + COLUMNS + ", text FROM asset_texts ORDER BY id",
           "TTIIIITT",
-          // The trigrams and the orders must know an asset by the same number. The rowids of assets
-          // cannot serve, because VACUUM may change them.
+          // The trigram and sort indexes need a shared row number. The rowid of assets is
+          // unsuitable, because VACUUM may change it.
           """
           CREATE TABLE asset_texts (
             number INTEGER PRIMARY KEY,
@@ -93,12 +93,15 @@ public final class SearchIndex {
 
   private SearchIndex() {}
 
-  /** The end of the text of all assets of a type. It is white space, so no word has any of it. */
+  /**
+   * Returns the suffix that encodes an asset's type in its search text. It is white space, so no
+   * search word matches it.
+   */
   static String trigramOfType(int type) {
     return "\t\t" + (char) (8 + type);
   }
 
-  /** Call this when an asset is new, or has other labels. */
+  /** Reindexes an asset. Call this after inserting it or changing its labels. */
   public static void update(Sql sql, String assetId, EntryTime time) {
     if (time.has(Feature.SEARCH)) {
       sql.update(REMOVE, assetId);

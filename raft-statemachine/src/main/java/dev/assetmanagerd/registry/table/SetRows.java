@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The members of sets. A set loses them when it is marked for deletion. Below their format level,
- * there are none.
+ * Records which assets belong to which sets. A set's rows are removed when it is marked for
+ * deletion. Empty if the format level predates sets.
  */
 public record SetRows(Sql sql, int formatLevel) {
   public static final Table TABLE =
@@ -23,7 +23,7 @@ public record SetRows(Sql sql, int formatLevel) {
           "CREATE TABLE set_members (set_id TEXT NOT NULL, asset_id TEXT NOT NULL, PRIMARY KEY (set_id, asset_id)) STRICT, WITHOUT ROWID",
           "CREATE INDEX set_members_by_asset ON set_members (asset_id, set_id)");
 
-  /** The opposite of {@link #isFile}, for a column of types. */
+  /** The negation of {@link #isFile} in SQL, to append to a type column. */
   static final String NO_FILE = " NOT IN (6, 7)";
 
   /** Whether an asset was uploaded for a set. */
@@ -35,7 +35,7 @@ public record SetRows(Sql sql, int formatLevel) {
     return type == AssetType.ASSET_TYPE_SET_FILE || type == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
 
-  /** Sorted by id; empty if the asset is no set. */
+  /** Lists a set's members, sorted by id; empty if the asset is not a set. */
   public List<Asset> members(AssetOrBuilder set) {
     return set.getType() != AssetType.ASSET_TYPE_SET
         ? List.of()
@@ -46,12 +46,12 @@ public record SetRows(Sql sql, int formatLevel) {
             .toList();
   }
 
-  /** The members that were uploaded for a set, and go with their last one. */
+  /** Lists the members that were uploaded as part of a set, and are deleted with their last set. */
   public List<Asset> files(AssetOrBuilder set) {
     return members(set).stream().filter(SetRows::isFile).toList();
   }
 
-  /** The ids of the first sets that have an asset. */
+  /** Returns the ids of up to {@code limit} sets that contain an asset. */
   public List<String> holders(String assetId, int limit) {
     return ids(
         "SELECT set_id FROM set_members WHERE asset_id = ? ORDER BY set_id LIMIT ?",
@@ -69,8 +69,8 @@ public record SetRows(Sql sql, int formatLevel) {
   }
 
   /**
-   * The bytes that count for a set. A blob counts for its first asset, and a file for its first
-   * set. Expired saves are about to go, so they are passed over.
+   * Returns the store space attributed to a set. A shared blob is attributed to its first asset,
+   * and a shared file to its first set, ignoring expired saves.
    */
   public long storedBytes(Asset set, long clockMillis) {
     return Stream.concat(
@@ -109,7 +109,7 @@ public record SetRows(Sql sql, int formatLevel) {
     return !ids(query, clockMillis, part.getLocation(), part.getId()).isEmpty();
   }
 
-  /** The condition that an id is not that of a save which has expired at the time {@code ?1}. */
+  /** Returns an SQL condition that excludes saves which have expired at the time {@code ?1}. */
   private String isKept(String column) {
     return Feature.SNAPSHOTS.isIn(formatLevel)
         ? "NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = "
@@ -119,8 +119,8 @@ public record SetRows(Sql sql, int formatLevel) {
   }
 
   /**
-   * Whether a leased set has these bytes. The files of snapshots do not count: paused VMs are
-   * leased, too.
+   * Whether a leased set has a member with this checksum. Ignores the files of saves, because those
+   * stay leased while their VM is not running.
    */
   public boolean isLeased(String checksum) {
     return !ids(

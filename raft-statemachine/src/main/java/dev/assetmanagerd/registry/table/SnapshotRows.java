@@ -15,7 +15,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The parents of snapshots, and the VMs that keep them. Below their format level, there are none.
+ * Records each save's parent, VM and expiry time. The tables call saves "snapshots". Empty if the
+ * format level predates them.
  */
 public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   public static final Table TABLE =
@@ -37,7 +38,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
           "CREATE INDEX snapshots_by_vm ON snapshots (vm, number, id)",
           "CREATE INDEX snapshots_by_expiry ON snapshots (expires_at, id)");
 
-  /** record has the fields of a {@link SnapshotRecord} that the other table lacks. */
+  /** Stores the fields of a {@link SnapshotRecord} that have no column in {@code snapshots}. */
   public static final Table NOTES =
       Table.table(
           Feature.VMS,
@@ -82,7 +83,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     return new VmRows(sql, formatLevel, clockMillis);
   }
 
-  /** Empty for an asset that is no snapshot. */
+  /** Describes a save and its VM; empty if the asset is not a save. */
   public Optional<SnapshotDetails> info(String id) {
     return find(id)
         .filter(any -> Feature.VMS.isIn(formatLevel))
@@ -120,7 +121,9 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     }
   }
 
-  /** Whether a managed VM would fall back to an older save without this snapshot. */
+  /**
+   * Whether this is the latest save of a managed VM, so that deleting it would roll the VM back.
+   */
   public boolean isHead(String id) {
     return keeper(id)
         .filter(vm -> vms().get(vm).getManaged())
@@ -128,24 +131,24 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .equals(Optional.of(id));
   }
 
-  /** The ids of the snapshots that a VM keeps, the newest first. */
+  /** Returns the ids of a VM's unexpired saves, newest first. */
   public List<String> kept(String vm) {
     return vm.isEmpty() ? List.of() : texts(KEPT, vm, clockMillis);
   }
 
-  /** The id of a VM's newest snapshot, unless that has expired. */
+  /** Returns the id of a VM's newest unexpired save. */
   public Optional<String> newest(String vm) {
     return vm.isEmpty()
         ? Optional.empty()
         : texts(KEPT + " LIMIT 1", vm, clockMillis).stream().findAny();
   }
 
-  /** The ids of all snapshots of a VM, the newest first. */
+  /** Returns the ids of all of a VM's saves, including expired ones, newest first. */
   public List<String> of(String vm) {
     return texts("SELECT id FROM snapshots WHERE vm = ? ORDER BY number DESC, id DESC", vm);
   }
 
-  /** The VM that keeps a snapshot from garbage collection. */
+  /** Returns the VM that protects this save from garbage collection, if any. */
   public Optional<String> keeper(String id) {
     return texts(
             "SELECT vm FROM snapshots WHERE id = ? AND vm <> '' AND expires_at > ?",
@@ -160,7 +163,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .isEmpty();
   }
 
-  /** The ids of expired snapshots that neither a lease nor a channel holds. */
+  /** Returns the ids of expired saves that no lease or channel protects. */
   public List<String> deletable(int limit) {
     return texts(
         """
@@ -173,7 +176,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         limit);
   }
 
-  /** How many snapshots have expired, and are not deleted yet. */
+  /** Counts the saves that have expired but are not yet deleted. */
   public long countExpired() {
     return Feature.SNAPSHOTS.isIn(formatLevel)
         ? sql.integer("SELECT count(*) FROM snapshots WHERE expires_at <= ?", clockMillis)
@@ -181,8 +184,8 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * Returns the VM that goes on without an expired snapshot. Empty if the snapshot has ended with
-   * its VM.
+   * Returns the VM of an expired save if newer saves replaced it. Empty if the save expired because
+   * its VM was deleted or expired.
    */
   public Optional<VmRecord> replacedIn(String id) {
     return find(id)
@@ -196,7 +199,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
                                 >= Math.min(vm.getFirstNumber(), vm.getDeletedRevision())));
   }
 
-  /** Whether a snapshot waits for the cluster's clock. */
+  /** Whether any save has an expiry time in the future, so that cluster time must advance. */
   public boolean hasDeadlines() {
     return !texts(
             "SELECT id FROM snapshots WHERE expires_at > ? AND expires_at < ? LIMIT 1",
@@ -205,7 +208,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .isEmpty();
   }
 
-  /** Says why a snapshot would replace the work of another host. */
+  /** Returns the reason if accepting this save would overwrite another host's work. */
   public Optional<String> conflict(RegisterSetOrBuilder command) {
     String vm = command.getSnapshot().getVm();
     VmRecord record = vms().get(vm);
@@ -232,7 +235,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
           "the newest snapshot of the VM \"%s\" is \"%s\", and this one does not come from it"
               .formatted(vm, other.get()));
     }
-    // Deleting the winner does not help a loser.
+    // A conflicting save stays rejected even if the save that it lost to has been deleted.
     boolean missed =
         record.getLastCount() > 0
             && !record.getDeleted()
@@ -246,7 +249,8 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * A pause from an outage may have seen no revision. Then only the VM's last snapshot can tell.
+   * Whether a new save comes from a VM that has since been deleted. A save made during an outage
+   * may carry no revision, so its ancestors are compared with the VM's last save instead.
    */
   private static boolean isOfDeleted(RegisterSetOrBuilder command, VmRecord vm) {
     if (command.getSeenRevision() != 0) {
@@ -260,7 +264,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
             .anyMatch(last -> last.equals(itself) || command.getAncestorsList().contains(last));
   }
 
-  /** The names by which an ancestor can mean a snapshot. */
+  /** Returns the forms in which a save can appear in another save's list of ancestors. */
   public List<String> names(String id) {
     String exact = id + "@" + AssetRows.find(sql, id).orElseThrow().getChecksum();
     String publication = noted(id).getPublication();
@@ -268,8 +272,8 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * The snapshots that expire when a VM gets this one. Checkpoints and the last one without doubts
-   * stay.
+   * Lists the saves that the retention policy expires when this one is added. Checkpoints are kept,
+   * and so is the latest save that passed validation without doubts.
    */
   public List<String> replacedBy(RegisterSetOrBuilder command) {
     SnapshotRecord next = command.getSnapshot();
@@ -291,10 +295,9 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         .toList();
   }
 
-  /** Adds a VM's newest snapshot, and returns its number. The caller sets when it expires. */
+  /** Adds a VM's newest save, and returns its number. The caller sets its expiry time. */
   public long append(String id, SnapshotRecord record, long leastNumber) {
-    // The clock keeps the order when all snapshots of a VM were deleted, and one is undeleted
-    // later.
+    // Using cluster time keeps the order even if all saves are deleted and one is undeleted later.
     long number =
         Longs.max(
             leastNumber,
@@ -337,19 +340,19 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     putNote(id, record);
   }
 
-  /** Lets a VM keep a snapshot as its note has it. */
+  /** Inserts or replaces a save from a recovery record, without an expiry time. */
   public void recover(String id, SnapshotRecord record) {
     sql.update("DELETE FROM snapshots WHERE id = ?", id);
     insert(id, record);
   }
 
-  /** Adds an undeleted snapshot. It loses its VM if another one has that name now. */
+  /** Adds an undeleted save. It is detached from its VM if the name now belongs to another VM. */
   public void restore(String id, SnapshotRecord record) {
     String name = record.getVm();
     VmRecord vm = vms().get(name);
     boolean ofEarlierVm =
         record.getNumber() < Math.min(vm.getFirstNumber(), vm.getDeletedRevision());
-    // One that was deleted before the first claim must not take the head's place.
+    // A save that was deleted before the VM's first claim must not become its head.
     boolean displaces =
         vm.getManaged()
             && newest(name)
@@ -381,7 +384,7 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
     }
   }
 
-  /** Lets a VM's snapshots expire by the ttl of its newest. */
+  /** Sets the expiry time of a VM's saves from the TTL of the newest. */
   public void applyTtl(String vm) {
     newest(vm)
         .flatMap(this::find)
@@ -391,7 +394,8 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * All kept snapshots of a VM expire together, so that its name never falls back to an older one.
+   * Sets one expiry time for all of a VM's retained saves, so that it never falls back to an older
+   * one.
    */
   void keepUntil(String vm, long end) {
     sql.update(
@@ -401,13 +405,13 @@ public record SnapshotRows(Sql sql, int formatLevel, long clockMillis) {
         clockMillis);
   }
 
-  /** Lets one snapshot expire for good, or keeps it again. */
+  /** Either removes a save's expiry time, or expires it immediately. */
   public void setKept(String id, boolean kept) {
     sql.updateOne(
         "UPDATE snapshots SET expires_at = ? WHERE id = ?", kept ? Long.MAX_VALUE : 0, id);
   }
 
-  /** The snapshots that have expired with their VM, and are not deleted yet. */
+  /** Lists the saves that expired together with their VM, and are not yet deleted. */
   public List<String> endedWith(String vm) {
     return texts(
         "SELECT id FROM snapshots WHERE vm = ? AND +expires_at <> 0 AND +expires_at <= ?",

@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Questions of people who look around. Each may read all assets. Valid as long as its {@code
- * RegistryView}.
+ * Search and usage queries for the web console. Each may scan all assets. Valid only as long as its
+ * {@code RegistryView}.
  */
 public final class Survey {
   private static final int PAGE = 100;
@@ -29,7 +29,7 @@ public final class Survey {
     this.sql = sql;
   }
 
-  /** A page of the matching assets, and the number of all. */
+  /** Returns a page of matching assets, and the total number of matches. */
   public SearchAssetsResponse search(SearchAssetsRequest request) {
     StringBuilder from = new StringBuilder(" FROM assets AS a WHERE a.status <> 3");
     List<Object> arguments = new ArrayList<>();

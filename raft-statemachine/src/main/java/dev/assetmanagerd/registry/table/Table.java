@@ -15,7 +15,7 @@ import java.util.List;
  */
 public record Table(
     Feature since, String name, String hashQuery, String hashColumns, List<String> create) {
-  /** In a statement, the cluster clock at the command that raises the level. */
+  /** A placeholder in migration SQL for the cluster time at which the format level is raised. */
   public static final String CLOCK = "{clock}";
 
   public Table {

@@ -9,11 +9,10 @@ import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Arrays;
 
 /**
- * Counts the changes of commands, so that the numbers of assets and leases are known without
- * reading all rows.
+ * Keeps running counts of assets and leases, so that totals are known without scanning tables.
  *
- * <p>All counts start at zero, regardless of the registry's content; {@code
- * RegistryDatabase.totals} adds the two. One thread writes, any thread may read.
+ * <p>The counts are changes since the database was opened; {@code RegistryDatabase.totals} adds the
+ * initial values. One thread writes, and any thread may read.
  */
 public final class Tally {
   private static final int TYPES = AssetType.values().length - 1; // without UNRECOGNIZED
@@ -114,24 +113,21 @@ public final class Tally {
     assetAdded(type, toStatus, sizeBytes);
   }
 
-  /** A lease was acquired. */
   void leaseGranted() {
     values[LEASES]++;
     values[GRANTED]++;
   }
 
-  /** A lease was imported. */
+  /** Counts an imported lease, which is not reported as granted. */
   void leaseRestored() {
     values[LEASES]++;
   }
 
-  /** Leases have expired. */
   public void leasesExpired(long count) {
     values[LEASES] -= count;
     values[EXPIRED] += count;
   }
 
-  /** Leases were released. */
   public void leasesReleased(long count) {
     values[LEASES] -= count;
     values[RELEASED] += count;

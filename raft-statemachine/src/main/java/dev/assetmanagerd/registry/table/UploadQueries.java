@@ -34,7 +34,7 @@ public final class UploadQueries {
     return new UploadRows(sql).openIds(checksum, clockMillis);
   }
 
-  /** The given ids without an open upload, in the given order. */
+  /** Returns those ids that do not name an open upload, keeping their order. */
   public List<String> notOpen(Collection<String> ids) {
     return new UploadRows(sql).notOpen(ids, clockMillis);
   }

@@ -30,11 +30,7 @@ public final class UploadRows {
     this.sql = sql;
   }
 
-  /**
-   * A row.
-   *
-   * @param parts number of its parts
-   */
+  /** An upload, and the number of parts stored for it. */
   public record Found(UploadState state, int parts) {
     public boolean isOpen() {
       return state.getAssetId().isEmpty();
@@ -59,7 +55,7 @@ public final class UploadRows {
         uploadId);
   }
 
-  /** The given ids without an open upload, in the given order. */
+  /** Returns those ids that do not name an open upload, keeping their order. */
   List<String> notOpen(Collection<String> ids, long clockMillis) {
     return ids.stream()
         .filter(id -> sql.first(OPEN, row -> true, id, clockMillis).isEmpty())

@@ -15,7 +15,7 @@ import java.util.List;
 final class UploadSchema {
   static final List<String> STEP =
       List.of(
-          // With a rowid, because the metadata may be long.
+          // Keeps its rowid, because WITHOUT ROWID is inefficient for long metadata.
           """
           CREATE TABLE uploads (
             id TEXT NOT NULL PRIMARY KEY,

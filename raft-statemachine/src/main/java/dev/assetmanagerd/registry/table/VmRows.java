@@ -29,7 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** The records of VMs, also of deleted ones. Below their format level, there are none. */
+/** Reads and writes VM records, including deleted ones. Empty if the format level predates VMs. */
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   public static final int DEFAULT_KEEP = 2;
 
@@ -85,7 +85,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return new NoteRows(sql, formatLevel, clockMillis);
   }
 
-  /** Also finds a deleted VM. */
+  /** Returns a VM's record, even if the VM is deleted. */
   public Optional<VmRecord> find(String name) {
     return !Feature.VMS.isIn(formatLevel)
         ? Optional.empty()
@@ -118,7 +118,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
       options.setTtlSeconds(snapshot.getTtlMillis() / 1000);
       vm.setRevision(snapshot.getNumber());
       if (vm.getCreatedAt() == 0) {
-        // A deletion removes the asset before its snapshot.
+        // The asset may be gone, because a deletion removes it before the save's row.
         AssetRows.find(sql, id).ifPresent(set -> vm.setCreatedAt(set.getCreatedAt()));
       }
     }
@@ -128,17 +128,17 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return find(name).filter(vm -> vm.getEndsAt() > clockMillis);
   }
 
-  /** A name without a record gets an empty one. */
+  /** Returns a VM's record, or an empty record if the name is unknown. */
   public VmRecord get(String name) {
     return find(name).orElse(VmRecord.getDefaultInstance());
   }
 
-  /** Never 0, which stands for a caller that has seen nothing. */
+  /** Returns a VM's revision. It is at least 1, because callers send 0 for "unknown". */
   public long revision(String name) {
     return Math.max(1, get(name).getRevision());
   }
 
-  /** Says why a VM is not free; empty if it is. */
+  /** Explains why a VM is in use, by an owner or a pending save; empty if it is not. */
   public static Optional<String> busy(String name, VmRecord vm) {
     return VmText.busy(name, vm.getOwner(), pending(vm));
   }
@@ -158,7 +158,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         .toList();
   }
 
-  /** The names that match, in their order, after the request's page token. */
+  /** Returns the sorted names of the matching VMs, starting after the request's page token. */
   public List<String> names(ListVmsRequest filter, int limit) {
     List<Object> arguments =
         new ArrayList<>(List.of(filter.getPageToken(), clockMillis, filter.getSearch()));
@@ -214,10 +214,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return counts;
   }
 
-  /**
-   * The VMs with a save that only its host has, and that can still become durable; the oldest
-   * first.
-   */
+  /** Lists the VMs with a pending save that can still become durable, oldest first. */
   public List<PendingVm> pendingOnHosts() {
     if (!Feature.VMS.isIn(formatLevel)) {
       return List.of();
@@ -284,7 +281,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         .build();
   }
 
-  /** Says why a forced release was meant for another owner; empty if it may proceed. */
+  /** Returns the reason if a forced release does not match the VM's current owner. */
   public static Optional<String> otherOwner(ForceRelease command, VmRecord vm) {
     Owner owner = vm.getOwner();
     boolean meant =
@@ -310,7 +307,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         clockMillis);
   }
 
-  /** Ends a claim, whether or not it holds. */
+  /** Records that a claim has ended, and clears the VM's owner if it was the current claim. */
   public static void endClaim(VmRecord.Builder vm, long claim) {
     if (claim == vm.getClaim()) {
       vm.clearOwner().clearClaim().clearSaveNumber();
@@ -321,7 +318,9 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     }
   }
 
-  /** Deletes a VM. Its snapshots expire, in a way that tells them from replaced ones. */
+  /**
+   * Deletes a VM. Its saves get the expiry time -1, to distinguish them from replaced saves (0).
+   */
   public void delete(String name) {
     VmRecord.Builder vm = get(name).toBuilder();
     sql.update(
@@ -336,7 +335,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     vm.setDeleted(true).setRevision(revision).setDeletedRevision(revision).clearPending();
   }
 
-  /** Lets the hosts of a deleted VM go on. */
+  /** Returns the record with its deletion undone, so that its hosts' saves are accepted again. */
   public static VmRecord.Builder undeleted(VmRecord vm) {
     return vm.toBuilder()
         .clearDeleted()
@@ -344,7 +343,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         .setDeletedRevision(vm.getDeleted() ? vm.getFirstNumber() : vm.getDeletedRevision());
   }
 
-  /** Stores a VM, and begins its ttl anew. That rests while the VM has an owner. */
+  /** Stores a VM and restarts its TTL. A VM does not expire while it has an owner. */
   public void renew(String name, VmRecord.Builder vm) {
     long ttl =
         vm.hasOwner() ? 0 : LongMath.saturatedMultiply(vm.getOptions().getTtlSeconds(), 1000);
@@ -353,7 +352,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     put(name, vm.setEndsAt(end));
   }
 
-  /** Stores a VM. One that is not managed lasts as long as it has a snapshot, or expects one. */
+  /** Stores a VM. An unmanaged VM exists only as long as it has a retained or pending save. */
   public void put(String name, VmRecord.Builder vm) {
     long end = vm.getEndsAt();
     if (!vm.getManaged() && !vm.getDeleted()) {

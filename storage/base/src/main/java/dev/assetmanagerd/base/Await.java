@@ -84,12 +84,12 @@ public final class Await {
     return !Thread.currentThread().isInterrupted();
   }
 
-  /** The same, but reports an interrupt by an exception instead of the thread's flag. */
+  /** Like {@link #pause}, but throws if the thread is interrupted. */
   public static void pauseOrThrow(Duration time) throws InterruptedException {
     NANOSECONDS.sleep(time.toNanos());
   }
 
-  /** The same, but an interrupt does not end it. It can delay a shutdown, so keep it short. */
+  /** Like {@link #pause}, but not interruptible. It can delay a shutdown, so keep it short. */
   public static void pauseUninterruptibly(Duration time) {
     long end = System.nanoTime() + time.toNanos();
     boolean interrupted = false;
@@ -117,7 +117,7 @@ public final class Await {
     return failure instanceof IOException io ? io : new IOException(failure);
   }
 
-  /** The same, but throws an unchecked failure as it is. */
+  /** Like {@link #asIo}, but rethrows an unchecked exception unchanged. */
   public static IOException asIoOrThrow(Throwable failure) {
     if (failure instanceof RuntimeException unchecked) {
       throw unchecked;

@@ -30,7 +30,6 @@ public final class DurableFiles {
 
   private static final Logger log = LoggerFactory.getLogger(DurableFiles.class);
 
-  /** Does something to a file. */
   public interface Step {
     void run(Path file) throws IOException;
   }

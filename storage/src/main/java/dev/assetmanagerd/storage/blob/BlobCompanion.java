@@ -16,7 +16,6 @@ public final class BlobCompanion {
     return blobLocation + SUFFIX;
   }
 
-  /** Returns whether this is the location of a companion. */
   public static boolean isCompanion(String location) {
     return location.endsWith(SUFFIX);
   }

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import java.io.IOException;
 
-/** The right to delete blobs. Thread-safe; blocks for I/O. */
+/** Deletes blobs from a store. Thread-safe; blocks for I/O. */
 public interface BlobDeleter {
   /**
    * Deletes the blob, its companion and its index. The deletion is durable when this returns.

@@ -8,13 +8,13 @@ import java.util.stream.Stream;
 
 /**
  * The {@linkplain dev.assetmanagerd.storage.index.BlockIndex block indexes} of a store, as {@code
- * .indexes/DIGEST}. They can be made again, so nothing keeps them from being deleted. Thread-safe;
- * blocks for I/O.
+ * .indexes/DIGEST}. They can be rebuilt from the blobs, so deleting them is always safe.
+ * Thread-safe; blocks for I/O.
  */
 public interface BlobIndexes {
   String DIRECTORY = ".indexes";
 
-  /** For a store that cannot keep any. */
+  /** Stores nothing, for stores that cannot hold indexes. */
   BlobIndexes NONE =
       new BlobIndexes() {
         @Override

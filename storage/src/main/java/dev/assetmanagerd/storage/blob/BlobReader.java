@@ -15,7 +15,9 @@ public interface BlobReader {
    */
   Optional<BlobStat> stat(String location) throws IOException;
 
-  /** Whether there is a blob of this size. A location of another kind of store has none. */
+  /**
+   * Whether a blob of this size is at the location. False if the location is invalid in this store.
+   */
   default boolean has(String location, long sizeBytes) throws IOException {
     try {
       return stat(location).filter(blob -> blob.sizeBytes() == sizeBytes).isPresent();
@@ -64,7 +66,6 @@ public interface BlobReader {
     return true;
   }
 
-  /** Returns the block indexes of the blobs. */
   default BlobIndexes indexes() {
     return BlobIndexes.NONE;
   }

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import java.io.IOException;
 
-/** All roles of a blob store. Give each caller only the role that it needs. */
+/** Combines all interfaces of a blob store. Give each caller only the one that it needs. */
 public interface BlobStore
     extends BlobReader, BlobWriter, BlobDeleter, BlobLister, BlobCleaner, BlobQuarantine {
   StoreFiles files() throws IOException;

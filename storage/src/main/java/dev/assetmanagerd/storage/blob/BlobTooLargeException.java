@@ -13,7 +13,6 @@ public final class BlobTooLargeException extends IOException {
     this.limitBytes = limitBytes;
   }
 
-  /** The limit, in bytes. */
   public long limitBytes() {
     return limitBytes;
   }

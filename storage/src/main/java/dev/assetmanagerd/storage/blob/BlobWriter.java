@@ -35,20 +35,18 @@ public interface BlobWriter {
    */
   void put(Path staged, String location, Sha256 digest, long sizeBytes) throws IOException;
 
-  /** Like {@link #put}, for a free location that is not made of the digest. */
+  /** Like {@link #put}, for an unused location that is not derived from the digest. */
   default void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
       throws IOException {
     throw new InvalidLocationException(location, "cannot be written in this store");
   }
 
-  /** Sees the bytes of a staged file while they arrive. */
+  /** Receives a copy of an upload's bytes while they are written to the staged file. */
   interface Preview extends ByteSink {
     void finish(Sha256 digest);
   }
 
-  /**
-   * For a store that would otherwise read a staged file once more, to compute its own checksums.
-   */
+  /** Lets the store compute its own checksums during an upload, instead of rereading the file. */
   default Optional<Preview> preview() {
     return Optional.empty();
   }

@@ -44,7 +44,7 @@ public interface DirectUploads {
   Optional<SignedRequest> signPut(String location, Sha256 digest, long sizeBytes, Duration validity)
       throws IOException;
 
-  /** Signs the reading of a blob. The client may add a header {@code Range}. */
+  /** Signs a download of a blob. The client may add a {@code Range} header. */
   SignedRequest signGet(String location, Duration validity) throws IOException;
 
   /**

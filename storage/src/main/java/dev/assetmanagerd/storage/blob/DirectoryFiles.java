@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The own files of a store in a directory.
+ * Implements {@link StoreFiles} for a store that is a directory.
  *
  * @param requirePresent throws if the directory is not mounted, which must not look like a store
  *     without files

@@ -13,7 +13,9 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.stream.Stream;
 
-/** The indexes of a store of files. Their names are not flushed, because they may get lost. */
+/**
+ * Keeps block indexes in a directory. The directory is not synced, because losing one is harmless.
+ */
 record DirectoryIndexes(Path directory, StagingArea staging) implements BlobIndexes {
   @Override
   public ReadableByteChannel open(Sha256 blob) throws IOException {

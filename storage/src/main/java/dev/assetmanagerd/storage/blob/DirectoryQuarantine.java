@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps damaged files of a store in {@code .quarantine}, where no location leads. See {@link
- * SetAsideName} for their names.
+ * Keeps a store's damaged files in {@code .quarantine}, which no blob location can refer to. See
+ * {@link SetAsideName} for their names.
  */
 final class DirectoryQuarantine {
   private static final Logger log = LoggerFactory.getLogger(DirectoryQuarantine.class);
@@ -38,7 +38,7 @@ final class DirectoryQuarantine {
   /**
    * Moves a file to the quarantine, unless it has changed.
    *
-   * @param file its name is free when this returns true
+   * @param file has been moved away when this returns true
    * @param now current time by the store's clock
    */
   boolean take(Path file, BlobStat expected, Instant now) throws IOException {
@@ -89,7 +89,9 @@ final class DirectoryQuarantine {
     Files.deleteIfExists(aside);
   }
 
-  /** Failures are only logged: the damaged blob has been set aside. */
+  /**
+   * Deletes surplus quarantined files. A failure is only logged, because the quarantine succeeded.
+   */
   private void shrink() {
     List<String> all = new ArrayList<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {

@@ -36,7 +36,7 @@ public final class Hashing {
   }
 
   /**
-   * Digests a channel at a limited pace.
+   * Hashes a channel at a limited rate.
    *
    * @param pace gets the number of bytes after each read, and may wait
    */

@@ -11,9 +11,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Names for blobs that a store has set aside. They begin with the time, so that the oldest sort
- * first. If the blob was content-addressed, they end with its name. Names of other blobs may be too
- * long for that; the log has them.
+ * Names for quarantined blobs. A name starts with the time, so that the oldest sort first. It ends
+ * with the original name if the blob was content-addressed. Other names could be too long, and are
+ * only logged.
  */
 public final class SetAsideName {
   public static final String DIRECTORY = ".quarantine";
@@ -21,7 +21,6 @@ public final class SetAsideName {
   private static final Pattern OF_OURS = Pattern.compile("[0-9]{13}-[0-9a-f-]{36}-(.+)");
   private static final int SHARD_CHARS = 2;
 
-  /** Asks a store about a blob. */
   @FunctionalInterface
   public interface IsThere {
     /** Whether there is anything at a location. */
@@ -57,7 +56,7 @@ public final class SetAsideName {
    * {@link BlobQuarantine#MAX_SET_ASIDE}. All others may be the only copy of their bytes, damaged
    * or not.
    *
-   * @param names of everything that was set aside
+   * @param names of everything that was quarantined
    */
   public static List<String> surplus(Collection<String> names, IsThere isThere) throws IOException {
     if (names.size() <= BlobQuarantine.MAX_SET_ASIDE) {

@@ -30,7 +30,7 @@ public record Sha256(String hex) {
     }
   }
 
-  /** Returns whether a text is a digest. */
+  /** Whether the text consists of 64 lower-case hexadecimal digits. */
   public static boolean isDigest(String text) {
     return SYNTAX.matcher(text).matches();
   }
@@ -42,17 +42,16 @@ public record Sha256(String hex) {
         : Optional.empty();
   }
 
-  /** The digest of these 32 bytes. */
+  /** Wraps the 32 raw bytes of a digest, without hashing them. */
   public static Sha256 of(byte[] bytes) {
     return new Sha256(HexFormat.of().formatHex(bytes));
   }
 
-  /** Its 32 bytes. */
   public byte[] bytes() {
     return HexFormat.of().parseHex(hex);
   }
 
-  /** Its first 8 bytes. */
+  /** Returns the first 8 bytes of the digest as a number. */
   public long prefix() {
     return Long.parseUnsignedLong(hex, 0, 16, 16);
   }
@@ -94,7 +93,7 @@ public record Sha256(String hex) {
     return UNIQUE_SYNTAX.matcher(location).matches();
   }
 
-  /** Returns whether this is the last segment of such a location. */
+  /** Whether the name is a digest with an optional number, as in the last segment of a location. */
   static boolean isFileName(String name) {
     return FILE_NAME_SYNTAX.matcher(name).matches();
   }
@@ -105,8 +104,8 @@ public record Sha256(String hex) {
   }
 
   /**
-   * Makes up a name for bytes whose SHA-256 is unknown. It is not the digest of the description, or
-   * anybody could upload a blob of this name.
+   * Derives a synthetic cache key for content whose SHA-256 is unknown. A fixed prefix makes it
+   * differ from the description's real digest, so that nobody can upload a blob with this key.
    */
   public static Sha256 madeUp(String description) {
     String digest =

@@ -80,7 +80,10 @@ public final class Spool implements ByteSink, AutoCloseable {
         store.preview());
   }
 
-  /** Opens a spool for a pack. That shares no blocks with other blobs, so it gets no index. */
+  /**
+   * Opens a spool for a pack, which gets no block index because it shares no blocks with other
+   * blobs.
+   */
   public static Spool openPack(BlobWriter store, String nodeId, long limitBytes, Executor executor)
       throws IOException {
     return new Spool(
@@ -187,6 +190,6 @@ public final class Spool implements ByteSink, AutoCloseable {
   public void close() {
     finished = true;
     index.delete();
-    file.delete(); // a write in another thread fails, which nobody notices
+    file.delete(); // a concurrent write then fails, which is harmless
   }
 }

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param path where the file is. Closing the {@link Spool} deletes it, unless it was put
  * @param sizeBytes its size
  * @param digest of its content
- * @param sparseDigest of the same bytes; empty if they are too few to have one
+ * @param sparseDigest of its content; empty for small files
  * @param index its block index, if the spool has made one
  */
 public record SpooledFile(

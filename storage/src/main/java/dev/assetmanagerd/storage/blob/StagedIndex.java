@@ -32,7 +32,7 @@ final class StagedIndex {
 
               @Override
               public void write(byte[] bytes, int offset, int length) throws IOException {
-                // A step that hangs may read its buffer later.
+                // Copied, because a write that timed out may still read its buffer later.
                 file().write(ByteBuffer.wrap(Arrays.copyOfRange(bytes, offset, offset + length)));
               }
             });

@@ -21,7 +21,7 @@ final class StagedName {
     return name.substring(0, name.length() - UNIQUE_CHARS) + UUID.randomUUID();
   }
 
-  /** Returns whether this is such a name, of any node. */
+  /** Whether this is the name of a staged file, from any node. */
   static boolean isStaged(String name) {
     return name.startsWith(PREFIX);
   }

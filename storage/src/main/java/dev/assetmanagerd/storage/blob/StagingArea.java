@@ -43,12 +43,11 @@ public final class StagingArea {
     this.nodeId = nodeId;
   }
 
-  /** Uses any directory, for a store whose blobs are not files. */
+  /** Stages in any local directory, for stores that are not directories themselves. */
   public static StagingArea at(Path directory, String nodeId) {
     return new StagingArea(nodeId, directory);
   }
 
-  /** Returns the directory itself. */
   public Path directory() {
     return directory;
   }

@@ -5,10 +5,10 @@ import java.util.List;
 
 /**
  * Small files that the cluster keeps in its store beside the blobs. Their names begin with a dot,
- * so no location leads to them. Thread-safe; blocks for I/O.
+ * so they cannot collide with blob locations. Thread-safe; blocks for I/O.
  */
 public interface StoreFiles {
-  /** When this returns, the file is whole and durable. It replaces any other of its name. */
+  /** Creates or replaces a file atomically. It is durable when this returns. */
   void put(String name, byte[] content) throws IOException;
 
   /**
@@ -21,7 +21,9 @@ public interface StoreFiles {
   /** Deletes a file, if it exists. */
   void delete(String name) throws IOException;
 
-  /** Returns at most so many names that begin like this, in any order. The prefix has a slash. */
+  /**
+   * Lists up to {@code limit} names with a prefix, in any order. The prefix must contain a slash.
+   */
   List<String> list(String prefix, int limit) throws IOException;
 
   default List<String> list(String prefix) throws IOException {

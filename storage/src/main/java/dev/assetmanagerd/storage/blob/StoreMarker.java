@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * has hard links.
  */
 final class StoreMarker {
-  /** Begins with a dot, so that no location leads to it. */
+  /** Starts with a dot, so that it cannot collide with a blob location. */
   static final String NAME = ".assetmanagerd-store";
 
   private static final Logger log = LoggerFactory.getLogger(StoreMarker.class);
@@ -123,7 +123,10 @@ final class StoreMarker {
     }
   }
 
-  /** Other nodes never see half a marker. Only two clusters that start together can both win. */
+  /**
+   * Publishes the marker without hard links. It still appears atomically, but two clusters that
+   * start at the same moment could both succeed.
+   */
   private void rename(Path staged) throws IOException {
     try {
       Files.move(staged, file);
@@ -143,7 +146,7 @@ final class StoreMarker {
 
   private Optional<String> read() throws IOException {
     try {
-      // One stat: another node may create the file between two.
+      // Use a single stat, because another node could create the file between two calls.
       BasicFileAttributes found = lstat(file);
       if (!found.isRegularFile() || found.size() > MAX_BYTES) {
         throw notUnderstood(null);

@@ -1,11 +1,13 @@
 /**
- * Blobs: immutable bytes under a location, and the stores that keep them.
+ * The interfaces of a blob store, and their implementation for a local or NFS directory. A blob is
+ * immutable content at a location.
  *
- * <p>The interface is split by what a caller may do: {@link
- * dev.assetmanagerd.storage.blob.BlobReader}, {@link dev.assetmanagerd.storage.blob.BlobWriter},
- * {@link dev.assetmanagerd.storage.blob.BlobDeleter}, {@link
- * dev.assetmanagerd.storage.blob.BlobLister}. One contract test suite runs for every store. This
- * package must not know assets, leases, Raft or configuration.
+ * <p>Start with {@link dev.assetmanagerd.storage.blob.BlobStore}, which combines narrower
+ * interfaces such as {@code BlobReader} and {@code BlobWriter}. An upload passes through a {@code
+ * Spool} first. One contract test suite runs against every store.
+ *
+ * <p>Stores are thread-safe and block the caller's thread. A spool hashes and writes on the
+ * executor that it is given. This package must not depend on assets, leases, Raft or configuration.
  */
 @NullMarked
 package dev.assetmanagerd.storage.blob;

@@ -8,7 +8,7 @@ import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/** {@link BlobParts} of a {@link BoundedBlobStore}. */
+/** Adds timeouts to the {@link BlobParts} of a {@link BoundedBlobStore}. */
 final class BoundedBlobParts implements BlobParts {
   private final BlobParts parts;
   private final BoundedSteps steps;

@@ -13,8 +13,8 @@ import java.nio.channels.ReadableByteChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a blob, each read as a step. Uses its own buffer, because a read that hangs and was given
- * up must not write into the caller's.
+ * Reads a blob with a timeout on each read. Uses its own buffer, because a read that timed out must
+ * not write into the caller's buffer later.
  *
  * <p>If the file handle gets stale, the blob is opened again once, at the same position. That is
  * safe because blobs do not change. For one thread at a time.
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class BoundedChannel implements SparseChannel {
   private static final int BUFFER_BYTES = Buffers.BYTES;
 
-  /** Opens the same bytes again. */
+  /** Opens or reopens the blob at an offset. */
   @FunctionalInterface
   interface Opening {
     ReadableByteChannel at(long offset) throws IOException;
@@ -37,7 +37,7 @@ final class BoundedChannel implements SparseChannel {
 
   private long position;
 
-  /** The zeros that come before the bytes of the buffer. */
+  /** The number of zero bytes to return before the buffer's content. */
   private long zeros;
 
   private boolean reopened;

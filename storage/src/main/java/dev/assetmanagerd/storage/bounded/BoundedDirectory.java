@@ -22,7 +22,7 @@ import java.util.OptionalLong;
  * files are written and read in steps.
  *
  * <p>A call that hangs may take effect later. That does no harm if each name is used only once: a
- * file whose {@link #put} was given up is deleted again.
+ * file whose {@link #put} timed out is deleted again.
  *
  * <p>Thread-safe; blocks for I/O.
  */

@@ -4,7 +4,7 @@ import dev.assetmanagerd.storage.blob.StoreFiles;
 import java.io.IOException;
 import java.util.List;
 
-/** The {@link StoreFiles} of a {@link BoundedBlobStore}. */
+/** Adds timeouts to the {@link StoreFiles} of a {@link BoundedBlobStore}. */
 record BoundedFiles(StoreFiles files, BoundedSteps steps) implements StoreFiles {
   @Override
   public void put(String name, byte[] content) throws IOException {

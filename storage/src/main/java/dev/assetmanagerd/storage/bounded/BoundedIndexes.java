@@ -9,7 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/** {@link BlobIndexes} of a {@link BoundedBlobStore}. */
+/** Adds timeouts to the {@link BlobIndexes} of a {@link BoundedBlobStore}. */
 record BoundedIndexes(BlobIndexes indexes, BoundedSteps steps) implements BlobIndexes {
   @Override
   public ReadableByteChannel open(Sha256 blob) throws IOException {

@@ -16,7 +16,7 @@ import java.util.Spliterators;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
-/** A listing that is read in steps of several entries each. For one thread. */
+/** Reads a listing in batches, with a timeout for each batch. Not thread-safe. */
 final class BoundedListing<T> implements Iterator<T> {
   private static final int BATCH = 64;
 

@@ -32,7 +32,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs steps on a limited number of threads, and limits how long callers wait for them.
+ * Runs file system calls ("steps") on a bounded thread pool, with a timeout for the caller.
  *
  * <p>A thread that hangs in the kernel cannot be interrupted. So the caller stops waiting after the
  * timeout, and the thread stays occupied until the file system answers. If all threads hang,
@@ -84,7 +84,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
             maxSteps,
             THREAD_LIFE_SECONDS,
             TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(maxSteps), // never full, because a permit comes first
+            new LinkedBlockingQueue<>(maxSteps), // never full, because each task holds a permit
             task -> new StepThread(this, task, "store-" + number.incrementAndGet()));
     threads.allowCoreThreadTimeOut(true);
   }
@@ -204,9 +204,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
     }
   }
 
-  /**
-   * Gives a step up, unless its result has just arrived. A later result is passed to {@code late}.
-   */
+  /** Abandons a step, unless its result has just arrived. A later result goes to {@code late}. */
   private static <T> T abandon(Step<T> step, IOException reason) throws IOException {
     if (step.result.completeExceptionally(reason)) {
       throw reason;
@@ -290,7 +288,7 @@ public final class BoundedSteps implements IoSteps, AutoCloseable {
     return maxSteps;
   }
 
-  /** Returns the number of steps that were given up since the start. */
+  /** Returns the number of steps that have timed out. */
   public long timedOut() {
     return timedOut.get();
   }

@@ -25,29 +25,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The cached files from which a fetch takes blocks. They are not held: an open file keeps its bytes
- * after an eviction. For one thread.
+ * The cached files ("bases") from which a fetch copies matching blocks instead of downloading them.
+ * They need no protection from eviction, because open files stay readable. Not thread-safe.
  */
 final class Bases implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(Bases.class);
 
   private static final int BASES_MAX = 8;
 
-  /** No further base is added to 2 GiB of data, because each delays the first byte. */
+  /** Stop adding bases at 2 GiB of data, because loading their indexes delays the download. */
   private static final int ENOUGH_BLOCKS = 1 << 19;
 
   private final KnownBlocks blocks;
   private final List<FileChannel> opened = new ArrayList<>();
   private final Consumer<CacheEntry> suspects;
 
-  /** The entries of the opened files, by their numbers, until they are reported. */
+  /** The cache entries of the open bases, by position. Removed once reported as damaged. */
   private final Map<Integer, CacheEntry> trusted = new HashMap<>();
 
   /**
-   * Chooses the similar blobs first, and then those that were used last.
+   * Opens the bases: first the similar blobs, then the most recently used ones.
    *
-   * @param similar may name blobs that the cache lacks
-   * @param suspects is told of each file that has other blocks than its index says
+   * @param similar may include blobs that are not cached
+   * @param suspects receives each file whose blocks do not match its index
    */
   Bases(
       CacheFiles files, CacheContents contents, List<Sha256> similar, Consumer<CacheEntry> suspects)
@@ -66,7 +66,8 @@ final class Bases implements Closeable {
         if (sizeBytes < BlockIndex.MIN_BLOB_BYTES) {
           continue;
         }
-        // Only a similar blob is worth reading as a whole while a VM may wait.
+        // Building an index reads the whole file while a VM may wait, so do it only for a similar
+        // blob.
         if (opened.isEmpty() && similar.contains(digest) && Files.notExists(indexes.path(digest))) {
           indexes.make(digest);
         }

@@ -33,14 +33,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies of blobs on a local disk.
+ * Caches blobs on a local disk.
  *
  * <p>A blob is fetched once, however many callers ask for it, and even if all of them give up
  * meanwhile. It comes from the first source that has the right bytes. A file becomes visible when
  * its size and digest are verified and it is flushed. The cache never exceeds its limit: space is
  * reserved before a fetch begins, and {@link CacheSpace} evicts files for it, except those that are
  * held or pinned. Files are kept across restarts. A file that has changed since it was verified is
- * verified again before anybody gets it, and set aside if it is damaged.
+ * verified again before anybody gets it, and quarantined if it is damaged.
  *
  * <p>Evicting a file removes only the cache's name for it. Hard links in jails stay, and use disk
  * space until they are deleted.
@@ -64,7 +64,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final ThreadPoolExecutor ranges;
   private final ScheduledExecutorService keeper;
 
-  /** For the keeper's thread alone. */
+  /** Files that {@link #forgetDeleted} has yet to check. Used only on the keeper thread. */
   private final Queue<Sha256> unchecked = new ArrayDeque<>();
 
   private BlobCache(
@@ -81,8 +81,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     this.space = new CacheSpace(contents, quarantine, pinned);
     this.verifier = new Verifier(files, contents);
     int streams = options.concurrency() * options.rangesAtATime();
-    // Some threads may still wait for sources that were given up. They end when the source answers
-    // or the connection is closed.
+    // Twice the threads needed, because some may still be blocked on abandoned sources until those
+    // answer or their connection closes.
     this.ranges =
         Threads.pool("cache-range-%d", 2 * streams, new ArrayBlockingQueue<>(2 * streams));
     Fetcher fetcher =
@@ -121,7 +121,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
     CacheEntry fetched = flights.fetch(wanted, timeout, givenUp);
     if (!fetched.satisfies(
-        wanted.sparseDigest())) { // the fetch was begun by a caller that trusts more
+        wanted.sparseDigest())) { // verified by a digest we do not trust
       contents.release(fetched);
       return hold(wanted, timeout, givenUp);
     }
@@ -341,16 +341,19 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return contents.peek(digest).map(entry -> entry.crc).orElse(OptionalInt.empty());
   }
 
-  /** Counts the files that have left the cache without a call of {@link #evict}. */
+  /**
+   * Counts the files that were displaced, quarantined or lost, rather than removed by {@link
+   * #evict}.
+   */
   public long losses() {
     return contents.losses();
   }
 
   /** Result of verifying a file again. */
   public enum Recheck {
-    /** It has the bytes of its digest. */
+    /** The content matches the digest. */
     RIGHT,
-    /** It was damaged or could not be read, and is set aside. */
+    /** It was damaged or could not be read, and is quarantined. */
     WRONG,
     /** It is not in the cache, or was evicted meanwhile. */
     GONE
@@ -372,7 +375,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return counters;
   }
 
-  /** Returns the total size of its files. */
+  /** Returns the disk space used by cached files, excluding their holes. */
   public long bytesHeld() {
     return contents.bytesHeld();
   }
@@ -382,12 +385,10 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return contents.peek(digest).map(entry -> entry.usedBytes);
   }
 
-  /** Returns the number of its files. */
   public int filesHeld() {
     return contents.filesHeld();
   }
 
-  /** Returns the limit of its size. */
   public long maxBytes() {
     return options.maxBytes();
   }
@@ -397,7 +398,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       forgetDeleted();
       files.restore();
       space.trim();
-      // In this order, a fetch that ends meanwhile is not missed.
+      // Check fetches first, so that one that finishes in between keeps its index.
       new IndexFiles(files).deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
       contents.saveIndex();
     } catch (IOException | RuntimeException e) {
@@ -405,7 +406,10 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  /** Looks at some files in turn, and at all if somebody has deleted one of those. */
+  /**
+   * Detects files that were deleted by hand. Checks one batch per call, and all files if any is
+   * missing.
+   */
   private void forgetDeleted() {
     if (unchecked.isEmpty()) {
       unchecked.addAll(digests());

@@ -9,7 +9,7 @@ import java.time.Duration;
  * @param directory used by nobody else; created if missing
  * @param maxBytes total size of its files, including those that are being fetched
  * @param concurrency number of blobs fetched at a time
- * @param maxWaiting number of further fetches that may wait for their turn; more are refused
+ * @param maxWaiting number of further fetches that may be queued; more are refused
  * @param fetchTimeout time limit of one fetch
  * @param stallTimeout a source that sends nothing for this long is given up
  * @param rangeBytes a blob is fetched in ranges of this size

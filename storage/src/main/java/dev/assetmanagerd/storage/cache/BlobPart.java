@@ -8,15 +8,15 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A range of a blob to fetch. The reader may have some of its blocks already.
+ * A byte range of a blob to fetch, of which the reader may already have some blocks.
  *
- * @param wanted bit 0 stands for the block with the first byte; null if all are wanted
- * @param moved is told the bytes that come over the network, and may wait
- * @param skipped is told the zeros that the source has left out
+ * @param wanted the blocks to fetch, counted from the one at {@code offset}; null for all
+ * @param moved receives the number of bytes transferred, and may block to limit the rate
+ * @param skipped receives the number of zero bytes that the source omitted
  */
 public record BlobPart(
     long offset, long length, @Nullable BitSet wanted, IntConsumer moved, LongConsumer skipped) {
-  /** All blocks of a range, for a reader that counts nothing. */
+  /** Requests every block of a range, without progress callbacks. */
   public static BlobPart whole(long offset, long length) {
     return new BlobPart(offset, length, null, bytes -> {}, bytes -> {});
   }
@@ -25,14 +25,14 @@ public record BlobPart(
     return offset + length;
   }
 
-  /** Returns what is left at a position. */
+  /** Returns the remainder of this part, starting at {@code position}. */
   public BlobPart from(long position) {
     int first = bit(position);
     BitSet rest = wanted == null ? null : wanted.get(first, Math.max(first, wanted.length()));
     return new BlobPart(position, end() - position, rest, moved, skipped);
   }
 
-  /** Returns this part with one more listener for moved bytes. */
+  /** Returns a copy that also reports transferred bytes to {@code listener}. */
   public BlobPart alsoTelling(IntConsumer listener) {
     return new BlobPart(offset, length, wanted, moved.andThen(listener), skipped);
   }

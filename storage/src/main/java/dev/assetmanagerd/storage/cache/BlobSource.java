@@ -23,8 +23,8 @@ public interface BlobSource {
   ReadableByteChannel open(long offset, long length) throws IOException;
 
   /**
-   * Opens a part whose reader has some blocks already. The channel passes over the whole range, but
-   * blocks that are not wanted may have any content.
+   * Opens a part of which the reader already has some blocks. The channel spans the whole range,
+   * but the content of unwanted blocks is undefined.
    */
   default ReadableByteChannel open(BlobPart part) throws IOException {
     return new GatheredRanges(this, part);
@@ -47,7 +47,9 @@ public interface BlobSource {
     return true;
   }
 
-  /** Whether it reads from several places, and adds to {@link CacheCounters#received} itself. */
+  /**
+   * Whether this source combines several others, and updates {@link CacheCounters#received} itself.
+   */
   default boolean countsItsBytes() {
     return false;
   }

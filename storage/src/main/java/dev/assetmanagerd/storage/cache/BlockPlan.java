@@ -17,13 +17,15 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Goes through the index of a blob, copies the blocks that bases have, and tells which ones must be
- * fetched. For one thread.
+ * Walks a blob's block index, copies the blocks that other cached files already contain, and
+ * reports which ones must be downloaded. Not thread-safe.
  */
 final class BlockPlan implements Closeable {
   private static final int RUN_BLOCKS = 64;
 
-  /** What is left to do for a range, and which bytes need not be fetched. */
+  /**
+   * The blocks of a range that must be downloaded, and the bytes saved by zeros and local copies.
+   */
   record Missing(BitSet wanted, long zeroBytes, long reusedBytes) {}
 
   private final InputStream in;
@@ -32,7 +34,7 @@ final class BlockPlan implements Closeable {
   private final ByteBuffer buffer = ByteBuffer.allocate(RUN_BLOCKS * BLOCK_BYTES);
   private long indexPosition;
 
-  // Blocks that follow each other in a base, too, and are copied together.
+  // The current run: blocks that are consecutive in both files, and so are copied together.
   private final long[] runHashes = new long[RUN_BLOCKS];
   private @Nullable Place runPlace;
   private long runStart;
@@ -49,7 +51,10 @@ final class BlockPlan implements Closeable {
     this.bases = bases;
   }
 
-  /** Writes the known blocks of a range to a file. Ranges come in order, and begin with a block. */
+  /**
+   * Copies a range's locally available blocks into the file. Ranges must be block-aligned and in
+   * order.
+   */
   Missing copyKnown(long start, long end, FileChannel file) throws IOException {
     for (; indexPosition < start; indexPosition += BLOCK_BYTES) {
       var unused = index.next();
@@ -90,7 +95,7 @@ final class BlockPlan implements Closeable {
         && place.offset() == runPlace.offset() + runBytes;
   }
 
-  /** Takes the copied blocks out of the wanted ones, and returns their bytes. */
+  /** Copies the current run, clears its blocks in {@code wanted}, and returns the bytes copied. */
   private int copyRun(long rangeStart, BitSet wanted, FileChannel file) throws IOException {
     Place place = runPlace;
     int bytes = runBytes;

@@ -47,14 +47,14 @@ final class CacheContents {
   private final LinkedHashMap<Sha256, CacheEntry> entries = new LinkedHashMap<>();
 
   /**
-   * Number of holders by digest, not by entry: if a held file is set aside, its holders also hold
+   * Number of holders by digest, not by entry: if a held file is quarantined, its holders also hold
    * the one that replaces it.
    */
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
   private final Set<Reservation> reservations = new HashSet<>();
 
-  /** Its own lock guards it. */
+  /** Guarded by its own monitor, so that saving it does not block the cache. */
   private final CacheIndex index;
 
   private long entryBytes;
@@ -62,7 +62,7 @@ final class CacheContents {
 
   private long losses;
 
-  /** Those whose line in the index is out of date. */
+  /** The entries that have changed since the index was last saved. */
   private final Set<CacheEntry> changed = new LinkedHashSet<>();
 
   CacheContents(
@@ -113,8 +113,7 @@ final class CacheContents {
   }
 
   /**
-   * Holds a file if it is verified and has not changed since. A file that has changed must be
-   * verified again.
+   * Protects a file from eviction and returns it, provided that it is verified and unchanged since.
    */
   Optional<CacheEntry> holdVerified(Sha256 digest, boolean use) throws IOException {
     Optional<CacheEntry> held = hold(digest, use);
@@ -144,8 +143,8 @@ final class CacheContents {
   }
 
   /**
-   * Like {@link #holdVerified(Sha256, boolean)}, for a caller that trusts this sparse digest, or
-   * none.
+   * Like {@link #holdVerified(Sha256, boolean)}, but also requires that the file was verified by
+   * its SHA-256 or by the given sparse digest.
    */
   Optional<CacheEntry> holdVerified(Sha256 digest, String sparseDigest) throws IOException {
     Optional<CacheEntry> held = holdVerified(digest, true);
@@ -156,7 +155,7 @@ final class CacheContents {
     return held;
   }
 
-  /** Holds a file, verified or not. */
+  /** Protects a file from eviction until {@link #release}, whether or not it is verified. */
   synchronized Optional<CacheEntry> hold(Sha256 digest, boolean use) {
     CacheEntry entry = entries.get(digest);
     if (entry == null) {
@@ -169,7 +168,7 @@ final class CacheContents {
     return Optional.of(entry);
   }
 
-  /** Moves it to the end of the order of eviction. */
+  /** Marks the entry as the most recently used. */
   private void markUsed(CacheEntry entry) {
     entries.remove(entry.digest, entry);
     entries.put(entry.digest, entry);
@@ -177,7 +176,7 @@ final class CacheContents {
     changed.add(entry);
   }
 
-  /** Holds an entry that the caller already holds once more. */
+  /** Increments the entry's count of holders. Each call needs a matching {@link #release}. */
   synchronized void holdAgain(CacheEntry entry) {
     var unused = holders.merge(entry.digest, 1, Integer::sum);
   }
@@ -189,7 +188,6 @@ final class CacheContents {
     var unused = holders.computeIfPresent(entry.digest, (d, n) -> n > 1 ? n - 1 : null);
   }
 
-  /** Marks a file as verified. */
   synchronized void markVerified(CacheEntry entry, long modifiedNanos, String sparseDigest) {
     entry.sparseDigest = sparseDigest;
     entry.modifiedNanos = modifiedNanos;
@@ -212,7 +210,7 @@ final class CacheContents {
   }
 
   /**
-   * Sets a damaged file aside.
+   * Quarantines a damaged file.
    *
    * @param problem completes the log message
    * @return false if the file is already gone
@@ -256,7 +254,10 @@ final class CacheContents {
     return true;
   }
 
-  /** Replaces reservations by one for bytes that are on the disk already, even beyond the limit. */
+  /**
+   * Replaces reservations with a single one. It may exceed the limit, because the data is already
+   * on disk.
+   */
   synchronized Reservation exchange(List<Reservation> former, long bytes) {
     former.forEach(this::giveBack);
     Reservation reservation = new Reservation(null, bytes);
@@ -314,7 +315,7 @@ final class CacheContents {
     }
     DurableFiles.discard(sealed); // if it was not needed
     try {
-      // A file with a made-up name can be computed from others, so no VM waits for this flush.
+      // A file with a synthetic key can be rebuilt from others, so do not delay a VM to sync it.
       if (!Sha256.isMadeUp(digest.hex())) {
         files.syncName(digest);
       }
@@ -325,7 +326,7 @@ final class CacheContents {
     return entry;
   }
 
-  /** A file, or the reservation for one that arrives. */
+  /** Something that uses cache space: a file, or the reservation for one being written. */
   record Occupant(
       @Nullable Sha256 digest, long bytes, boolean held, @Nullable Reservation reservation) {
     boolean isArriving() {
@@ -343,7 +344,7 @@ final class CacheContents {
     return all;
   }
 
-  /** Evicts a file, or tells a fetch to end. */
+  /** Frees an occupant's space by evicting the file or cancelling the fetch. */
   void displace(Occupant occupant, Set<Sha256> spared) {
     if (occupant.reservation() != null) {
       revoke(occupant.reservation());
@@ -355,7 +356,10 @@ final class CacheContents {
     }
   }
 
-  /** While the reservation exists, its thread does no other work. */
+  /**
+   * Cancels a fetch by interrupting its thread. That is safe because the thread does nothing else
+   * while its reservation exists.
+   */
   private synchronized void revoke(Reservation reservation) {
     if (reservations.contains(reservation)) {
       reservation.revoked = true;
@@ -363,7 +367,7 @@ final class CacheContents {
     }
   }
 
-  /** Nobody gets the file until it is verified again. */
+  /** Requires the file to be verified again before its next use. */
   synchronized void markSuspect(CacheEntry entry) {
     entry.verified = false;
     changed.add(entry);
@@ -433,7 +437,10 @@ final class CacheContents {
     }
   }
 
-  /** No file has the time of an unverified one, so the next start verifies it. */
+  /**
+   * Builds an index line. An unverified file gets an impossible modification time, so that it is
+   * still unverified after a restart.
+   */
   private static CacheIndex.Line line(CacheEntry entry) {
     return new CacheIndex.Line(
         entry.digest,

@@ -16,19 +16,15 @@ public final class CacheCounters {
   /** Fetches begun. */
   public final LongAdder fetches = new LongAdder();
 
-  /** Fetches that failed. */
   public final LongAdder failedFetches = new LongAdder();
 
-  /** Fetches that are running. */
   public final AtomicInteger runningFetches = new AtomicInteger();
 
   /** Requests refused because the disk, the cache or the queue was full. */
   public final LongAdder refused = new LongAdder();
 
-  /** Files evicted. */
   public final LongAdder evictions = new LongAdder();
 
-  /** Bytes evicted. */
   public final LongAdder evictedBytes = new LongAdder();
 
   /** Files in the cache that were damaged or unreadable. */

@@ -4,7 +4,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import java.util.OptionalInt;
 
-/** A file of a cache. Its {@link CacheContents} guards the fields that change. */
+/** A cached file. The lock of {@link CacheContents} guards the mutable fields. */
 final class CacheEntry {
   final Sha256 digest;
   final long sizeBytes;
@@ -21,18 +21,20 @@ final class CacheEntry {
   /** Whether its bytes were verified as of {@link #modifiedNanos}. */
   boolean verified;
 
-  /** What it was verified by; empty for its SHA-256. */
+  /** The sparse digest that the file was verified against; empty if its SHA-256 was verified. */
   volatile String sparseDigest = "";
 
   /** The {@link SparseCrc} of its verified bytes, if that is known. */
   volatile OptionalInt crc = OptionalInt.empty();
 
-  /** Before this time, a glance trusts the last one. This entry's own lock guards it. */
+  /**
+   * Until this time, the result of the last quick check is reused. Guarded by this entry's lock.
+   */
   long nextGlanceNanos = System.nanoTime();
 
   long lastUseMillis;
 
-  /** False once it was evicted or set aside. */
+  /** False once it was evicted or quarantined. */
   boolean present = true;
 
   CacheEntry(Sha256 digest, long sizeBytes, long usedBytes, long modifiedNanos, boolean verified) {
@@ -43,7 +45,9 @@ final class CacheEntry {
     this.verified = verified;
   }
 
-  /** Whether its verification is enough for a caller that trusts this sparse digest, or none. */
+  /**
+   * Whether the file was verified by its SHA-256, or by the sparse digest that the caller trusts.
+   */
   boolean satisfies(String trusted) {
     return sparseDigest.isEmpty() || sparseDigest.equals(trusted);
   }

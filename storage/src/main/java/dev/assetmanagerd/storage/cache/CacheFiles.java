@@ -37,10 +37,10 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
  *   blocks/             their block indexes, see {@link IndexFiles}
- *   ended/              how snapshots have ended whose entries an agent had restored from pending/
+ *   ended/              the results of saves that an agent recovered from pending/
  *   partial/            files that are being fetched or deleted; the next start deletes them
- *   pending/            an agent's snapshots that are not uploaded yet, see {@link CacheRoom}
- *   quarantine/         damaged files, for people to look at
+ *   pending/            an agent's saves that are not uploaded yet, see {@link CacheRoom}
+ *   quarantine/         damaged files, kept for inspection
  *   index               see {@link CacheIndex}
  *   lock                held by the one process that uses the directory
  * </pre>
@@ -125,7 +125,10 @@ final class CacheFiles implements AutoCloseable {
     }
   }
 
-  /** A full disk passes, because only a running process can upload and evict what fills it. */
+  /**
+   * Tests writing and reflink support. A full disk is tolerated, because the process must start in
+   * order to upload and evict the files that fill it.
+   */
   private void probe() throws IOException {
     Path probe = partial.resolve("probe");
     Path clone = partial.resolve("clone");
@@ -213,7 +216,7 @@ final class CacheFiles implements AutoCloseable {
     return file;
   }
 
-  /** Creates a file of a size that takes no space yet. */
+  /** Creates a sparse temporary file of the given size. */
   Path newPartial(long sizeBytes) throws IOException {
     Path file = null;
     try {
@@ -237,12 +240,13 @@ final class CacheFiles implements AutoCloseable {
   }
 
   /**
-   * Moves a sealed file to its final name, replacing an existing file. The name is not flushed yet.
+   * Renames a sealed file into place, and returns its modification time. Does not sync the
+   * directory.
    */
   long publish(Path sealed, Sha256 digest) throws IOException {
     Path target = path(digest);
     makeDirectoryOf(digest);
-    long modified = modifiedNanos(lstat(sealed)); // first: a failure must leave no uncounted file
+    long modified = modifiedNanos(lstat(sealed)); // before the move, so a failure adds no file
     Files.move(sealed, target, StandardCopyOption.ATOMIC_MOVE);
     return modified;
   }
@@ -252,12 +256,12 @@ final class CacheFiles implements AutoCloseable {
     Files.createDirectories(path(digest).resolveSibling(""));
   }
 
-  /** Flushes the name of a published file. */
+  /** Syncs the directory of a published file. */
   void syncName(Sha256 digest) throws IOException {
     DurableFiles.syncDirectory(path(digest).resolveSibling(""));
   }
 
-  /** Removes a file from its final name. The caller must delete the result. */
+  /** Moves a cached file to a temporary path, which the caller must then delete. */
   Path takeOut(Sha256 digest) throws IOException {
     restore();
     Path gone = partial.resolve(names.incrementAndGet() + ".out");
@@ -265,7 +269,6 @@ final class CacheFiles implements AutoCloseable {
     return gone;
   }
 
-  /** Moves a file to the quarantine. */
   void quarantine(Sha256 digest, long nowMillis) throws IOException {
     restore();
     Path target = quarantine.resolve(digest + "." + nowMillis + "." + names.incrementAndGet());

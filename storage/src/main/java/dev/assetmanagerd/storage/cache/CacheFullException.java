@@ -25,7 +25,6 @@ public final class CacheFullException extends IOException {
   private transient Map<Sha256, Long> held = Map.of();
 
   /**
-   * @param reason why
    * @param message names the limits
    * @param cause failure of the disk, if there was one
    */
@@ -34,7 +33,6 @@ public final class CacheFullException extends IOException {
     this.reason = reason;
   }
 
-  /** Why there is no space. */
   public Reason reason() {
     return reason;
   }

@@ -37,7 +37,7 @@ final class CacheIndex {
 
   private final Path file;
 
-  /** The lines after the last whole index; negative until this object has written one. */
+  /** Lines appended since the index was last rewritten; negative if it needs a rewrite. */
   private long appended = -1;
 
   CacheIndex(Path file) {
@@ -104,7 +104,7 @@ final class CacheIndex {
     reader.transferTo(text);
     String rest = text.toString();
     try {
-      // A crash may have cut the last line.
+      // A crash may have truncated the last line.
       rest.substring(0, rest.lastIndexOf('\n') + 1)
           .lines()
           .map(Line::parse)

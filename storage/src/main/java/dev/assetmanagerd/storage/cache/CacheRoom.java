@@ -19,8 +19,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
 /**
- * Room in a cache for files that a VM waits for, and that the caller writes itself. It displaces
- * all files that nobody holds. Closing it deletes nothing. Thread-safe.
+ * Reserved cache space for files that the caller writes while a VM waits, as in a save or resume.
+ * It may evict any file that is neither held nor pinned. Closing it releases the reservation, but
+ * deletes no files. Thread-safe.
  */
 public final class CacheRoom implements AutoCloseable {
   private static final long FEW_EXTENTS = 16_384;
@@ -47,20 +48,23 @@ public final class CacheRoom implements AutoCloseable {
     return reserved.stream().mapToLong(one -> one.bytes).sum();
   }
 
-  /** Whether it could grow without evicting anything. */
+  /** Whether the reservation could grow by {@code bytes} without evicting anything. */
   public boolean isFree(long bytes) {
     return contents.missing(bytes) <= 0 && missingOnDisk(bytes) <= 0;
   }
 
   /**
-   * For bytes that the caller can do without. They displace no image, and leave a quarter of the
-   * cache to those who cannot.
+   * Whether optional data would fit without evicting an image, and still leave a quarter of the
+   * cache available for required data.
    */
   public boolean hasPlentyFor(long bytes) {
     return space.hasSpareRoom(bytes + contents.maxBytes() / 4);
   }
 
-  /** Grows only at the expense of files that nobody has asked this host to keep. */
+  /**
+   * Tries to reserve more space without waiting, and without evicting files that this host should
+   * keep.
+   */
   public synchronized boolean tryGrow(long bytes) {
     Reservation more = new Reservation(null, bytes);
     try {
@@ -70,7 +74,7 @@ public final class CacheRoom implements AutoCloseable {
     }
   }
 
-  /** Grows, and waits for fetches and uploads that have the room. */
+  /** Reserves more space, evicting files or waiting for fetches and uploads to release theirs. */
   public synchronized void grow(long bytes, Duration timeout) throws IOException {
     Reservation more = new Reservation(null, bytes, true);
     long end = System.nanoTime() + timeout.toNanos();
@@ -83,7 +87,10 @@ public final class CacheRoom implements AutoCloseable {
     freeDisk(bytes);
   }
 
-  /** Deletes spare files, and then evicts others, if the disk lacks these bytes. */
+  /**
+   * Frees disk space until {@code bytes} fit, by deleting spare files first and then evicting
+   * others.
+   */
   public void freeDisk(long bytes) {
     if (missingOnDisk(bytes) > 0) {
       var unused = space.deleteSpares(files.directory());
@@ -99,8 +106,8 @@ public final class CacheRoom implements AutoCloseable {
   }
 
   /**
-   * Counts what the caller's files really take. If that exceeds the limit, the cache soon trims
-   * itself.
+   * Sets the reservation to the space actually used. If the cache is then over its limit, it is
+   * trimmed in the background.
    */
   public synchronized void resize(long bytes) {
     Reservation all = contents.exchange(reserved, bytes);
@@ -113,7 +120,7 @@ public final class CacheRoom implements AutoCloseable {
     return files.canClone();
   }
 
-  /** Whether it has reflinks, and also holds this directory, which need not exist yet. */
+  /** Whether cached files can be reflinked into a directory, which need not exist yet. */
   public boolean canCloneTo(Path directory) {
     try {
       return canClone()
@@ -128,8 +135,8 @@ public final class CacheRoom implements AutoCloseable {
   }
 
   /**
-   * Like {@link #newFile}, but it is a reflink that the caller wants to patch. Each patch adds
-   * extents, so at some point this declines, and the caller writes a contiguous file.
+   * Creates a temporary reflink for the caller to patch. Returns empty if that is unsupported, or
+   * if earlier patches have fragmented the source so much that a fresh copy is better.
    */
   public Optional<Path> newClone(Path source) throws IOException {
     long extents = Extents.count(source);
@@ -141,23 +148,23 @@ public final class CacheRoom implements AutoCloseable {
     return Reflink.ofPlatform().tryClone(source, clone) ? Optional.of(clone) : Optional.empty();
   }
 
-  /** Creates a file, which the next start deletes. */
+  /** Creates a temporary file. If it is left behind, the next start deletes it. */
   public Path newFile() throws IOException {
     return files.newPartial();
   }
 
   /**
-   * Adds a hard link of a complete file to the cache, which takes its room from this one.
+   * Hard-links a complete file into the cache, and shrinks this reservation by its size.
    *
-   * @param sparseDigest by which the caller has verified it; empty for the SHA-256
-   * @param crc the {@link SparseCrc} of those verified bytes
+   * @param sparseDigest the digest that the caller verified; empty if it verified the SHA-256
+   * @param crc the {@link SparseCrc} of the verified content
    */
   public synchronized LocalBlob adopt(
       Path file, Sha256 name, String sparseDigest, int crc, boolean secret) throws IOException {
     return adopt(file, name, sparseDigest, OptionalInt.of(crc), secret);
   }
 
-  /** The same for a file that the caller may not have read as a whole. */
+  /** Hard-links a complete file into the cache, for callers that may not know its CRC. */
   public synchronized LocalBlob adopt(
       Path file, Sha256 name, String sparseDigest, OptionalInt crc, boolean secret)
       throws IOException {
@@ -179,7 +186,8 @@ public final class CacheRoom implements AutoCloseable {
   }
 
   /**
-   * Saves how the adopted files were verified. After a crash, a scrub would know only their names.
+   * Saves the cache index now, so that the digests of adopted files survive a crash. A scrub needs
+   * them.
    */
   public void saveIndex() {
     try {

@@ -17,9 +17,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes space in a cache. It deletes quarantined files first, then those of the least {@link
- * Worth}, and among these the least recently used. Held and pinned files stay. If that cannot make
- * enough space for a blob, nothing is evicted for it. Thread-safe.
+ * Decides what to evict from the cache: quarantined files first, then by priority ({@link Worth}),
+ * then the least recently used. Held and pinned files are never evicted. If a blob would not fit
+ * anyway, nothing is evicted for it. Thread-safe.
  */
 final class CacheSpace {
   private static final Duration POLL = Duration.ofMillis(100);
@@ -45,8 +45,8 @@ final class CacheSpace {
   }
 
   /**
-   * Reserves space, and waits for other fetches that have it. It does not wait for held files,
-   * because their holders may wait for this blob.
+   * Reserves space, waiting for other fetches to finish if necessary. It does not wait for held
+   * files, because their holders may be waiting for this blob.
    *
    * @throws CacheFullException if there is no space
    */
@@ -60,7 +60,7 @@ final class CacheSpace {
     }
   }
 
-  /** Returns false if other fetches have to end first. */
+  /** Reserves space, evicting files as needed. Returns false if other fetches must finish first. */
   boolean tryReserve(Reservation reservation) throws CacheFullException {
     if (reservation.bytes > contents.maxBytes()) {
       throw new CacheFullException(
@@ -114,10 +114,13 @@ final class CacheSpace {
   }
 
   /**
-   * @param victims can go now
-   * @param busy could go when they have arrived and nobody holds them; complete if the victims are
-   *     not enough
-   * @param extra go too, so that a full cache of small snapshots is not sorted for each pause
+   * A plan for freeing space.
+   *
+   * @param victims can be evicted now
+   * @param busy could be evicted once fetched and released; a full list only if the victims are not
+   *     enough
+   * @param extra evicted as well, so that a cache full of small saves is not sorted for every new
+   *     one
    */
   private record Choice(List<Occupant> victims, List<Occupant> busy, List<Occupant> extra) {}
 
@@ -174,7 +177,7 @@ final class CacheSpace {
     return choice;
   }
 
-  /** Whether the cache could take so many bytes without giving up an image. */
+  /** Whether {@code bytes} would fit into the cache without evicting an image. */
   boolean hasSpareRoom(long bytes) {
     long missing = contents.missing(bytes);
     return missing <= 0

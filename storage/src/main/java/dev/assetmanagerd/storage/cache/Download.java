@@ -50,7 +50,7 @@ final class Download {
   private boolean startedAgain;
   private boolean readTwice;
 
-  /** What the file was verified by; empty for its SHA-256. */
+  /** The sparse digest that the file was verified against; empty if its SHA-256 was verified. */
   private String verifiedBy = "";
 
   /**
@@ -125,7 +125,7 @@ final class Download {
     reservation = wanted;
   }
 
-  /** Returns a sealed file. */
+  /** Tries each source in order, and returns the verified, synced, read-only file. */
   private Path download() throws IOException, InterruptedException {
     try {
       int number = 0;
@@ -171,7 +171,7 @@ final class Download {
       failures.add(source, e);
       if (isLast && !readTwice) {
         readTwice =
-            true; // the network may have changed the bytes, and a VM's start depends on them
+            true; // retry once, in case the network corrupted the data
         return Next.SAME_SOURCE;
       }
     } catch (IOException e) {
@@ -190,7 +190,7 @@ final class Download {
     }
     try (BlockPlan plan =
         options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null) {
-      // With a plan, only the blocks that the index calls data are written.
+      // With a block index, space is needed only for the non-zero blocks.
       reserve(plan != null && source.hasRanges() ? hints.dataBytes() : flight.sizeBytes);
       blob = partial == null ? new PartialBlob(files, flight.sizeBytes, digestsInOrder()) : partial;
       partial = blob;
@@ -222,8 +222,8 @@ final class Download {
   }
 
   /**
-   * The last attempt computes the SHA-256, so that a wrong sparse digest cannot keep VMs from
-   * starting.
+   * Chooses the digests to compute sequentially; null if the sparse digest is enough. The last
+   * attempt always uses SHA-256, so that a wrong sparse digest cannot stop VMs from starting.
    */
   private @Nullable Digests digestsInOrder() {
     if (!flight.sparseDigest.isEmpty()
@@ -253,11 +253,11 @@ final class Download {
   }
 
   /**
-   * Prepares another attempt after the cache's disk has failed, or throws. If the disk is full,
-   * because others write to it too, spare files go first and cached ones after the next failure.
+   * Prepares a retry after a local disk error, or throws. If the disk is full, deletes spare files
+   * the first time, and evicts cached files the second time.
    */
   private void recover(CacheDiskException e) throws IOException, InterruptedException {
-    boolean noInodes = DiskStat.lacksInodes(files.directory()); // before one is freed
+    boolean noInodes = DiskStat.lacksInodes(files.directory()); // before discard() frees one
     discard();
     if (Thread.interrupted() || flight.isOver()) {
       throw new InterruptedException();
@@ -267,7 +267,7 @@ final class Download {
     boolean hadHints = hints.distrust(); // an open base would keep its space after an eviction
     if (hadHints && failure != DiskFailure.NO_SPACE) {
 
-      return; // the files of the hints may have failed
+      return; // the error may have come from the index or a base
     }
     if (failure == DiskFailure.NOT_FOUND && !startedAgain) {
       startedAgain = true; // somebody has emptied the cache meanwhile

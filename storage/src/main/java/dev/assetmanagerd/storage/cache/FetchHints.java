@@ -25,13 +25,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The block index and the bases of one download. Whatever fails here only means that all bytes are
- * fetched. For one thread.
+ * The block index and {@link Bases} with which a download skips zeros and blocks that are already
+ * cached. If they cannot be loaded, the whole blob is fetched. Not thread-safe.
  */
 final class FetchHints implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(FetchHints.class);
 
-  /** A source that sends nothing of an index for this long is taken to have none. */
+  /** An index download that stalls for this long is abandoned. */
   private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
 
   private final Flight flight;
@@ -89,7 +89,9 @@ final class FetchHints implements AutoCloseable {
     }
   }
 
-  /** The bytes of the blob without its zeros. Needs a plan. */
+  /**
+   * Returns the blob's size without its zero blocks. Call only after {@link #plan} returned a plan.
+   */
   long dataBytes() throws CacheDiskException {
     try (InputStream in = Files.newInputStream(indexes.path(flight.digest))) {
       return BlockIndex.dataBytes(in, flight.sizeBytes);
@@ -154,9 +156,10 @@ final class FetchHints implements AutoCloseable {
   }
 
   /**
-   * Keeps the index that was made from the verified bytes. If it is news, the store gets it too.
+   * Caches the index built from the verified blob, and offers it to the store unless an identical
+   * one was downloaded.
    *
-   * @param made a partial file, which is moved
+   * @param made a temporary file, which is moved
    */
   void keep(Path made) {
     Path own = indexes.path(flight.digest);

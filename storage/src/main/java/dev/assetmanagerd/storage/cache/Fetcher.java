@@ -85,7 +85,7 @@ final class Fetcher {
     }
   }
 
-  /** A block of this file differs from its index, so one of the two is damaged. */
+  /** Verifies a file again in the background, because one of its blocks did not match its index. */
   private void recheck(CacheEntry entry) {
     contents.markSuspect(entry);
     new IndexFiles(files).delete(entry.digest);

@@ -37,7 +37,7 @@ final class Flight {
   private boolean ended;
   private boolean outOfSources;
 
-  /** The file that the bytes arrive in, for other nodes to read. */
+  /** The file being downloaded, from which peers can already read. */
   volatile @Nullable PartialBlob partial;
 
   Flight(WantedBlob wanted, CacheContents contents) {
@@ -129,8 +129,8 @@ final class Flight {
   }
 
   /**
-   * Gives the entry to all waiting callers. Releases the hold of this method's caller before they
-   * are told, so that only they hold it then.
+   * Completes the fetch, giving each waiter its own hold on the entry. The fetching thread's hold
+   * is released first, so that the file can be evicted as soon as the waiters release it.
    */
   synchronized void land(CacheEntry entry) {
     if (!ended) {

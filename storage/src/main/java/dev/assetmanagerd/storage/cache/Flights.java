@@ -184,7 +184,7 @@ final class Flights implements AutoCloseable {
     long nanos = left(deadlineNanos);
     while (true) {
       try {
-        // A caller that has waited for seconds can wait a little longer to be noticed.
+        // Check for cancellation less often as the wait gets longer.
         long poll = Math.min(10 * POLL_NANOS, POLL_NANOS + (nanos - left(deadlineNanos)) / 2);
         long step = Math.min(left(deadlineNanos), poll);
         return flight.landed().get(step, TimeUnit.NANOSECONDS);

@@ -23,22 +23,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the wanted blocks of a part from a source that only knows ranges. Each range costs a
- * request, so small gaps are read too, and the next ranges are opened ahead. One thread reads; any
- * thread may close it.
+ * Reads selected blocks from a source that supports only byte ranges. Each range costs a request,
+ * so nearby blocks are merged into one range, and upcoming ranges are opened in advance. One thread
+ * reads; any thread may close it.
  */
 final class GatheredRanges implements SparseChannel {
   private static final Logger log = LoggerFactory.getLogger(GatheredRanges.class);
 
-  /** With fewer, the gaps between the changed files of an image are many times the changes. */
+  /** The maximum number of requests per part. With fewer, most of the data read would be gaps. */
   private static final int REQUESTS_MAX = 128;
 
   private static final int AHEAD_MAX = 8;
 
-  /** If all are busy, the reader opens its ranges itself. */
+  /** Opens ranges in advance. If all its threads are busy, the reader opens them itself. */
   private static final Executor OPENERS = Threads.unqueued("cache-ahead-%d", 32);
 
-  /** The gaps that are read may add this part to the wanted bytes, unless requests are too many. */
+  /**
+   * Merging ranges may add an eighth to the bytes read, or more to stay within the request limit.
+   */
   private static final int EXTRA_SHARE = 8;
 
   private record Gap(long start, long end) {
@@ -53,7 +55,7 @@ final class GatheredRanges implements SparseChannel {
   /** The gaps that are not read, in order. The last one ends the part. */
   private final Deque<Gap> gaps;
 
-  /** The ranges that follow the one being read, as far as they were asked for. */
+  /** The upcoming ranges that have already been requested. */
   private final Deque<CompletableFuture<ReadableByteChannel>> ahead = new ConcurrentLinkedDeque<>();
 
   private long position;
@@ -120,7 +122,7 @@ final class GatheredRanges implements SparseChannel {
     return bytes;
   }
 
-  /** Zeros may stand for the blocks that are not wanted. */
+  /** Skips unwanted blocks by reporting them as zeros. */
   @Override
   public long skipZeros(long maxBytes) {
     Gap gap = gaps.getFirst();

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * A file that a caller adds to a cache, with space reserved for it. For one thread. Closing it
+ * A file that a caller adds to a cache, with space reserved for it. Not thread-safe. Closing it
  * without {@link #adopt} deletes the file and releases the space.
  */
 public interface IncomingBlob extends AutoCloseable {

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import java.nio.file.Path;
 
-/** A blob that stays a file on this host until it is closed. Closing twice does nothing. */
+/** A local copy of a blob, protected from eviction until closed. Closing twice does nothing. */
 public interface LocalBlob extends AutoCloseable {
   /** Returns the complete, verified file. It must not be written to. */
   Path path();

@@ -54,19 +54,19 @@ public interface LocalBlobs {
   Optional<IncomingBlob> incoming(long sizeBytes) throws IOException;
 
   /**
-   * Reads a file again to verify it. If it is damaged or cannot be read, it is set aside, and
+   * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and
    * fetched again when it is next needed.
    *
    * @return false if it was damaged; true if it is right or not here
    */
   boolean verify(Sha256 digest) throws IOException;
 
-  /** Like {@link #verify}, but it only compares a CRC if it has one. */
+  /** Like {@link #verify}, but compares only the file's CRC if that is known. */
   boolean verifyQuickly(Sha256 digest) throws IOException;
 
   /**
-   * Like {@link #verify}, but quick enough for a VM to wait: it compares a CRC if it has one, and
-   * skips a large file that it has just read.
+   * Runs a quick check before a VM uses a file. Like {@link #verifyQuickly}, but skips a large file
+   * that was checked recently.
    */
   void glance(Sha256 digest) throws IOException;
 
@@ -101,18 +101,18 @@ public interface LocalBlobs {
     return digests.stream().noneMatch(this::has);
   }
 
-  /** Says which files go first when space is needed. */
+  /** Sets the policy that decides which files are deleted first when space is needed. */
   void useSpares(SpareFiles spares);
 
   /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   OptionalLong arrivedBytes(Sha256 digest);
 
-  /** Returns how the bytes of a running fetch have come so far. */
+  /** Returns how many bytes a running fetch has transferred, skipped and reused so far. */
   Optional<ByteCounts> fetchCounts(Sha256 digest);
 
   /** Opens the block index of a blob that is here or is being fetched, if there is one. */
   Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException;
 
-  /** Returns room of no size yet. */
+  /** Returns a new, empty space reservation. */
   CacheRoom room();
 }

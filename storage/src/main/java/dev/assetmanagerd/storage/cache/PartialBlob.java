@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * digests are those of the file. One thread appends, any thread may read.
  */
 final class PartialBlob {
-  /** A complete range, with all that can be computed of it out of order. */
+  /** A downloaded range with its part of the sparse digest and of the block index. */
   record Range(long length, SparseDigest digest, ByteArrayOutputStream index) {}
 
   private final Path path;
@@ -41,9 +41,10 @@ final class PartialBlob {
   private volatile long arrived;
 
   /**
-   * Creates the files.
+   * Creates the temporary files for the blob and its index.
    *
-   * @param inOrder null to compute only the sparse digest, from ranges that begin with its segments
+   * @param inOrder digests to compute sequentially; null to compute only the sparse digest, which
+   *     requires ranges aligned to its segments
    */
   PartialBlob(CacheFiles files, long sizeBytes, @Nullable Digests inOrder) throws IOException {
     this.path = files.newPartial(sizeBytes);
@@ -55,7 +56,7 @@ final class PartialBlob {
         indexOut = Files.newOutputStream(indexFile);
         index = new IndexWriter(indexOut);
       } catch (IOException e) {
-        discardIndex(); // the blob can do without
+        discardIndex(); // the index is optional
       }
     }
   }
@@ -91,7 +92,7 @@ final class PartialBlob {
     return range;
   }
 
-  /** Takes the range that begins at {@link #position}. */
+  /** Adds the next range, which must start at {@link #position}, to the digests and the index. */
   void append(Range range) throws IOException {
     if (inOrder == null) {
       sparse.append(range.digest());
@@ -139,7 +140,7 @@ final class PartialBlob {
     try {
       indexOut.close();
     } catch (IOException e) {
-      // Readers of an index notice if it is cut off.
+      // Readers detect a truncated index.
     }
     DurableFiles.discard(indexFile);
   }

@@ -7,7 +7,6 @@ import java.util.Set;
 /** Knows which blobs must stay in the cache although nobody holds their file. Thread-safe. */
 @FunctionalInterface
 public interface PinnedBlobs {
-  /** Pins nothing. */
   PinnedBlobs NONE = digests -> Set.of();
 
   /**

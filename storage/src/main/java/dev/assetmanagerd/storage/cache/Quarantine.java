@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps some damaged files for people to look at, until their space is needed. People may change
- * the directory at any time. Files that cannot be deleted still count as used space.
+ * Keeps some damaged files for inspection, until their space is needed. Operators may change the
+ * directory at any time. Files that cannot be deleted still count as used space.
  *
  * <p>Thread-safe. Files are deleted without holding a lock.
  */
@@ -35,7 +35,6 @@ final class Quarantine {
     recount();
   }
 
-  /** Returns the space that it uses. */
   synchronized long bytes() {
     return bytes;
   }
@@ -87,7 +86,7 @@ final class Quarantine {
     }
   }
 
-  /** Measures the space again. */
+  /** Measures and returns the disk space that quarantined files use. */
   synchronized long recount() {
     try {
       List<Path> aside = files.quarantined();

@@ -133,7 +133,10 @@ final class RangedTransfer {
     }
   }
 
-  /** Zeros are not written, so they would not replace wrong bytes that another source has left. */
+  /**
+   * Discards what an earlier source wrote beyond a position. This is needed because zero blocks are
+   * skipped, and so would not overwrite wrong data.
+   */
   private void clearFrom(long position) throws CacheDiskException {
     try {
       if (position < sizeBytes) {
@@ -167,7 +170,8 @@ final class RangedTransfer {
   }
 
   /**
-   * A part that is longer than a range is not hashed here, because that would look like a stall.
+   * Starts fetching and hashing a part. An oversized part is hashed later, or that would look like
+   * a stall.
    */
   private Future<Optional<PartialBlob.Range>> begin(BlobPart part) throws IOException {
     try {
@@ -287,7 +291,9 @@ final class RangedTransfer {
     answered.complete(true);
   }
 
-  /** The kernel lets one thread write to a file at a time, and the others would spin. */
+  /**
+   * Writes the wanted blocks. Synchronized, because concurrent writers would spin on a kernel lock.
+   */
   private synchronized void writeWanted(ByteBuffer buffer, long at, BlobPart part)
       throws CacheDiskException {
     long end = at + buffer.remaining();

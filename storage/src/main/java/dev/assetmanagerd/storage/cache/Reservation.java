@@ -3,7 +3,7 @@ package dev.assetmanagerd.storage.cache;
 import dev.assetmanagerd.storage.blob.Sha256;
 import org.jspecify.annotations.Nullable;
 
-/** Space that the current thread reserves for a blob that arrives. */
+/** Cache space that a thread has reserved for a blob that it is writing. */
 final class Reservation {
   /** Null for an upload, whose digest is not known yet. */
   final @Nullable Sha256 digest;
@@ -14,7 +14,7 @@ final class Reservation {
   /** Whether the owner was interrupted, because a VM needs the space. */
   volatile boolean revoked;
 
-  /** Whether a VM waits for it, although it has no digest. */
+  /** Whether a VM is waiting for this space, which gives it the highest priority. */
   final boolean urgent;
 
   Reservation(@Nullable Sha256 digest, long bytes) {

@@ -4,9 +4,12 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Knows the files that go first when a cache lacks space. Thread-safe; asked without a lock. */
+/**
+ * Decides which files are deleted first when the cache needs space. Thread-safe; called without a
+ * lock.
+ */
 public interface SpareFiles {
-  /** Knows none. */
+  /** Gives all files the same priority. */
   SpareFiles NONE =
       new SpareFiles() {
         @Override
@@ -20,13 +23,13 @@ public interface SpareFiles {
         }
       };
 
-  /** Returns those of the cache's blobs that no VM can ask for, in their order. */
+  /** Returns those blobs that no VM can request any more, keeping their order. */
   List<Sha256> unused(List<Sha256> digests);
 
   /** Deletes spare files outside the cache, because its disk is full. Returns whether it did. */
   boolean deleteOnDiskOf(Path directory);
 
-  /** The worth of a blob that is not unused. Must be quick. */
+  /** Returns the eviction priority of a blob that {@link #unused} does not list. Must be fast. */
   default Worth worthOf(Sha256 digest) {
     return Worth.ORDINARY;
   }

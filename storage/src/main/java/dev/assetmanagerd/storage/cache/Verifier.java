@@ -15,11 +15,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * Verifies files of the cache. Sets damaged and unreadable ones aside, so that they are fetched
- * again. Thread-safe.
+ * Verifies cached files, and quarantines damaged or unreadable ones so that they are fetched again.
+ * Thread-safe.
  */
 final class Verifier {
-  /** Limits what the clones of one snapshot spend on reading it again. */
+  /**
+   * Limits the rate at which quick checks reread a file, such as one that many forks resume from.
+   */
   private static final long GLANCE_BYTES_PER_SECOND = 16 << 20;
 
   private final CacheFiles files;
@@ -34,7 +36,8 @@ final class Verifier {
    * Verifies a file.
    *
    * @param pace gets the number of bytes after each read, and may wait
-   * @throws IOException if the file cannot be checked for lack of resources, or cannot be set aside
+   * @throws IOException if the file cannot be checked for lack of resources, or cannot be
+   *     quarantined
    */
   Recheck verify(CacheEntry entry, LongConsumer pace) throws IOException {
     return verify(entry, entry.sparseDigest, pace);
@@ -66,7 +69,7 @@ final class Verifier {
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
 
-  /** See {@link LocalBlobs#glance}. */
+  /** Runs a quick check, unless the file had one recently. See {@link LocalBlobs#glance}. */
   void glance(CacheEntry entry) throws IOException {
     synchronized (entry) {
       if (System.nanoTime() - entry.nextGlanceNanos < 0) {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param sizeBytes number of bytes
  * @param sources where it may be fetched from, in the order to try them
  * @param similar names the blobs that probably share most blocks with it, the best first; may block
- * @param sparseDigest verifies the bytes instead of their SHA-256, unless it is empty
+ * @param sparseDigest the digest to verify the content against; empty to use its SHA-256
  * @param learned gets the sparse digest after a fetch that has computed the SHA-256; null if nobody
  *     needs it
  * @param secret whether other users must not read the file

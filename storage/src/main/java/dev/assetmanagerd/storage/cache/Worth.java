@@ -1,29 +1,32 @@
 package dev.assetmanagerd.storage.cache;
 
-/** How much a host needs a blob, the least first. */
+/** A blob's priority in the cache, from the first to be evicted to the last. */
 public enum Worth {
-  /** No known asset has these bytes. */
+  /** No known asset has this content. */
   UNUSED,
-  /** It was expanded from the packs of a VM that does not run here. */
+  /** Expanded from the packs of a VM that is not running on this host. */
   EXPANDED,
-  /** Only the snapshots of VMs that do not run here have it. */
+  /** Used only by saves of VMs that are not running on this host. */
   PAUSED,
   ORDINARY,
-  /** It should have ready copies on every host. */
+  /** An image for which every host should keep ready copies. */
   AHEAD,
-  /** A channel is kept warm with it, or waits for it. */
+  /** The current or upcoming target of a channel that hosts prefetch. */
   WARM,
-  /** A VM on this host has a lease on it. */
+  /** Leased by a VM on this host. */
   LEASED,
-  /** A VM waits for it. */
+  /** Needed by a VM that is waiting right now. */
   AWAITED;
 
-  /** Wanted blobs of the same worth leave each other alone, or they would take turns for ever. */
+  /**
+   * Whether a blob of this priority may evict one of the other. Prefetched or leased blobs of equal
+   * priority may not, or they would evict each other forever.
+   */
   boolean displaces(Worth other) {
     return this == AWAITED || other.compareTo(ORDINARY) <= 0 || other.compareTo(this) < 0;
   }
 
-  /** Whether it goes before any image does. */
+  /** Whether such blobs are evicted before any image. */
   boolean isSpare() {
     return compareTo(ORDINARY) < 0;
   }

@@ -1,9 +1,16 @@
 /**
- * A cache of blobs as local files. Each blob is fetched once, however many callers ask for it, and
- * verified before anybody gets it. The cache is limited in size and never evicts files that are in
- * use.
+ * Caches blobs as local files. Each blob is fetched once, however many callers ask for it, and is
+ * verified before use. The cache has a size limit, but never evicts a file that a caller "holds",
+ * that is, has requested and not yet closed.
  *
- * <p>Callers name the sources of a blob with each request. This package must not know assets,
+ * <p>Start with {@code BlobCache}. {@code Download} fetches one blob, and {@code CacheSpace}
+ * decides what to evict.
+ *
+ * <p>Callers block while their fetch runs on a {@code cache-fetch} thread, which reads ranges in
+ * parallel on {@code cache-range} threads. The {@code cache-keeper} thread trims the cache and
+ * saves its index.
+ *
+ * <p>Callers pass a blob's sources with each request. This package must not depend on assets,
  * leases or the cluster.
  */
 @NullMarked

@@ -5,9 +5,9 @@ import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** Cuts a stream into blocks, and tells those with data from zeros, however the bytes arrive. */
+/** Splits a stream into fixed-size blocks, and separates data blocks from all-zero ones. */
 public abstract class BlockSink implements ByteSink {
-  /** The start of a block whose end has not come yet. */
+  /** Buffers an incomplete block between writes. */
   private final ByteBuffer begun = ByteBuffer.allocate(BLOCK_BYTES);
 
   private long sizeBytes;
@@ -52,7 +52,7 @@ public abstract class BlockSink implements ByteSink {
     }
   }
 
-  /** Call this at the end of the stream. */
+  /** Emits the buffered block, even if it is short. Call this at the end of the stream. */
   protected final void endBlock() throws IOException {
     if (begun.position() > 0) {
       block(begun.flip());

@@ -5,8 +5,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 
 /**
- * A pool of buffers for bulk bytes. They are on the heap, because digests copy any others.
- * Thread-safe.
+ * A pool of I/O buffers. They are on the heap, because hashing copies direct buffers. Thread-safe.
  */
 public final class Buffers {
   /** Small enough to stay in the CPU's cache between reading, hashing and writing. */
@@ -21,7 +20,10 @@ public final class Buffers {
     return free == null ? ByteBuffer.allocate(BYTES) : free.clear();
   }
 
-  /** Do not call this after a failure: a call that hangs on NFS may still use the buffer. */
+  /**
+   * Returns a buffer to the pool. Do not call this after a failure: a hung NFS call may still use
+   * it.
+   */
   public static void giveBack(ByteBuffer buffer) {
     var unused = FREE.offer(buffer);
   }

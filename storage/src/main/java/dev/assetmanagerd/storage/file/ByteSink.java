@@ -4,14 +4,16 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.LongConsumer;
 
-/** Takes the bytes of a stream in order. For one thread at a time. */
+/** Consumes the bytes of a stream in order. For one thread at a time. */
 public interface ByteSink {
   ByteSink NONE = counting(count -> {});
 
-  /** Takes the remaining bytes. It may move the buffer's position, but must not keep the buffer. */
+  /**
+   * Consumes the remaining bytes. It may move the buffer's position, but must not keep the buffer.
+   */
   void write(ByteBuffer bytes) throws IOException;
 
-  /** Takes zeros. Most sinks can do that without touching them. */
+  /** Consumes {@code count} zero bytes. Most sinks override this to avoid processing each one. */
   default void writeZeros(long count) throws IOException {
     for (long left = count; left > 0; ) {
       ByteBuffer zeros = SparseFiles.zeros(left);
@@ -38,7 +40,7 @@ public interface ByteSink {
     };
   }
 
-  /** Returns a sink that only tells how many bytes pass. The listener may wait, or throw. */
+  /** Returns a sink that only reports byte counts. The listener may block or throw. */
   static ByteSink counting(LongConsumer listener) {
     return new ByteSink() {
       @Override

@@ -17,16 +17,20 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file that is read or written past the page cache, in units of its buffer. For a large file that
- * passes once, filling that cache can take more CPU than all other work, and evicts what VMs need.
+ * A file opened for direct I/O, with its aligned buffer. For a large file that is read or written
+ * once, filling the page cache can cost more CPU than all other work, and evicts pages that VMs
+ * need.
  */
 record DirectFile(FileChannel channel, ByteBuffer buffer) implements Closeable {
   static final int BUFFER_BYTES = 1 << 20;
 
-  /** So much of a file's data goes through the page cache in any case. */
+  /** Direct I/O is used only for files with more data than this. */
   static final long CACHED_BYTES = 32 << 20;
 
-  /** Others refuse direct I/O, or wait for a server at each call. */
+  /**
+   * The file systems on which direct I/O is used. Others reject it, or contact a server for each
+   * call.
+   */
   private static final Set<String> FILE_SYSTEMS = Set.of("ext4", "xfs");
 
   /** Limits the memory outside the heap. */
@@ -34,7 +38,7 @@ record DirectFile(FileChannel channel, ByteBuffer buffer) implements Closeable {
 
   private static final Queue<ByteBuffer> FREE = new ConcurrentLinkedQueue<>();
 
-  /** Returns null if the page cache must be used. */
+  /** Opens a file for direct I/O; returns null if the caller must use buffered I/O instead. */
   static @Nullable DirectFile open(Path path, OpenOption mode) {
     if (!PERMITS.tryAcquire()) {
       return null;
@@ -42,7 +46,7 @@ record DirectFile(FileChannel channel, ByteBuffer buffer) implements Closeable {
     try {
       FileStore store = Files.getFileStore(path);
       if (FILE_SYSTEMS.contains(store.type()) && store.getBlockSize() <= SparseFiles.BLOCK_BYTES) {
-        // Naming this class would make the compiler warn.
+        // Uses reflection, because referring to this internal class causes a compiler warning.
         var direct =
             (OpenOption)
                 Class.forName("com.sun.nio.file.ExtendedOpenOption").getField("DIRECT").get(null);
@@ -51,7 +55,7 @@ record DirectFile(FileChannel channel, ByteBuffer buffer) implements Closeable {
             Objects.requireNonNullElseGet(FREE.poll(), DirectFile::alignedBuffer));
       }
     } catch (IOException | ReflectiveOperationException | UnsupportedOperationException e) {
-      // The page cache always works.
+      // Fall back to buffered I/O.
     }
     PERMITS.release();
     return null;

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the long runs of a large file to a {@link DirectFile}. For one thread at a time. */
+/** Writes a large file's long contiguous ranges with direct I/O. For one thread at a time. */
 final class DirectWrites implements Closeable {
 
   private final FileChannel cached;
@@ -25,7 +25,7 @@ final class DirectWrites implements Closeable {
     this.unopened = path;
   }
 
-  /** The bytes may wait for {@link #endRun}. */
+  /** Writes data at a position. It may stay buffered until {@link #endRun}. */
   void write(ByteBuffer data, long position) throws IOException {
     writtenBytes += data.remaining();
     if (unopened != null && writtenBytes > DirectFile.CACHED_BYTES) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public enum DiskFailure {
   /** The file system, or the user's quota on it, is full. */
   NO_SPACE,
-  /** The process may not do this there. */
+  /** The process lacks permission. */
   PERMISSION,
   /** The file system is mounted read-only, perhaps after an error. */
   READ_ONLY,
@@ -29,7 +29,6 @@ public enum DiskFailure {
   STALE_HANDLE,
   /** The device failed, or a soft NFS mount gave up waiting for its server. */
   IO_ERROR,
-  /** Anything else. */
   OTHER;
 
   /**

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * What {@code statfs} says about a file system, and the JDK does not.
+ * File system details from {@code statfs} that the JDK does not expose.
  *
  * @param type its magic number
  * @param inodes 0 if it has no fixed number of them, like btrfs

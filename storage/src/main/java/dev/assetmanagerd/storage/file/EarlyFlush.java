@@ -9,7 +9,7 @@ import java.util.Objects;
 
 /**
  * Lets the disk write a file while it is still being filled, so that the final flush has little
- * left to do. For one thread.
+ * left to do. Not thread-safe.
  */
 public final class EarlyFlush implements AutoCloseable {
   private static final int SYNC_FILE_RANGE_WAIT = 1;
@@ -22,12 +22,16 @@ public final class EarlyFlush implements AutoCloseable {
   private final Deque<Long> stepEnds = new ArrayDeque<>();
   private long unstartedBytes;
 
-  /** Opens nothing yet: a small file is flushed sooner than the C library is loaded. */
+  /**
+   * Opens the file lazily, because loading the C library takes longer than flushing a small file.
+   */
   public EarlyFlush(Path file) {
     this.file = file;
   }
 
-  /** Says that more bytes were written. Waits if the disk is far behind. */
+  /**
+   * Reports a write, and starts writeback every few megabytes. Blocks if the disk is far behind.
+   */
   public void wrote(long position, long length) throws IOException {
     unstartedBytes += length;
     LibC libC = unstartedBytes < STEP_BYTES ? null : LibC.INSTANCE;

@@ -54,8 +54,8 @@ public final class FileModes {
   }
 
   /**
-   * Makes a blob read-only. Everybody may read it, unless its maker has given it the mode {@link
-   * #SECRET}. Returns the mode.
+   * Makes a blob read-only, and world-readable unless its mode is {@link #SECRET}. Returns the
+   * mode.
    */
   @CanIgnoreReturnValue
   public static String seal(Path file) throws IOException {

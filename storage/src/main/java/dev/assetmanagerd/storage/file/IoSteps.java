@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs calls into a file system. If its server is gone, such a call can block its thread for any
- * length of time. Thread-safe.
+ * Runs file system calls ("steps"), optionally with a timeout. On a network file system whose
+ * server is down, a call can block indefinitely. Thread-safe.
  */
 public interface IoSteps {
   /** Runs calls in the caller's thread, without a time limit. For local disks. */
@@ -72,7 +72,7 @@ public interface IoSteps {
    */
   long maxUnflushedBytes();
 
-  /** Whether files become blobs where they lie. Others are deleted soon, and need no flush. */
+  /** Whether staged files are renamed into blobs. If not, they are temporary and need no flush. */
   default boolean keepsFiles() {
     return true;
   }

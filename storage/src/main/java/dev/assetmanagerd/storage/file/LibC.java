@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * The functions of the C library that the JDK does not offer. A VM waits for dozens of calls, so
- * they are mapped directly, without a proxy.
+ * Bindings for the C library functions that the JDK lacks. Uses JNA's faster direct mapping,
+ * because preparing a VM makes dozens of calls.
  */
 public final class LibC {
   /** Null if the library cannot be called. */

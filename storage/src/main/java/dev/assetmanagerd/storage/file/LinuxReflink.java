@@ -32,8 +32,8 @@ final class LinuxReflink implements Reflink {
   }
 
   /**
-   * The reason of a failure (another file system, no support, no space) does not matter: the copy
-   * that follows either works or fails with the reason.
+   * Tries the ioctl. Its error is ignored, because the fallback copy either works or reports the
+   * cause.
    */
   private boolean shareExtents(Path source, Path target) {
     int from = -1;

@@ -8,9 +8,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** A lock on a file that one owner holds, among all processes. It ends when its process dies. */
+/**
+ * An exclusive file lock, both within and across processes. It is released when the process dies.
+ */
 public final class LockFile implements AutoCloseable {
-  /** Closing any channel to a file ends this process's lock on it, so these must not be opened. */
+  /**
+   * The files that this process has locked. Opening and closing one again would release its lock.
+   */
   private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
   private final Path path;
@@ -47,7 +51,7 @@ public final class LockFile implements AutoCloseable {
     }
   }
 
-  /** The file. Do not open it. */
+  /** Returns the lock file's path. Do not open it, because closing it would release the lock. */
   public Path path() {
     return path;
   }

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 
-/** The operating system's memory of files that were read. Thread-safe; blocks for I/O. */
+/** Queries and advises the kernel's page cache. Thread-safe; blocks for I/O. */
 public final class PageCache {
   private static final int WILLNEED = 3;
   private static final int DONTNEED = 4;

@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Takes space on a disk without writing it, so that nobody else can fill that space. */
+/** Reserves disk space without writing to it, so that other writers cannot use it up. */
 public final class Preallocation {
   private static final int ENOSPC = 28;
   private static final int EDQUOT = 122;
@@ -26,15 +26,15 @@ public final class Preallocation {
       throws LastErrorException;
 
   /**
-   * Gives a file so many bytes, and creates it if necessary. If the file system cannot do that,
-   * this only checks that the bytes are free now.
+   * Allocates {@code bytes} for a file, creating it if necessary. On file systems without
+   * preallocation, only checks that the space is currently free.
    *
    * @return false if the disk lacks the space; the file may have a part of it then
    */
   public static boolean tryAllocate(Path file, long bytes) throws IOException {
     FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE).close();
     long missing = bytes - Files.size(file);
-    // A call that fails would fill the disk for a moment.
+    // Check first, because a failing fallocate would briefly fill the disk.
     boolean free = missing <= file.toFile().getUsableSpace();
     LibC libC = LibC.INSTANCE;
     if (libC == null || !free || missing <= 0) {

@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.RandomAccess;
 
 /**
- * A growing list of ranges without an object for each. A scattered diff has hundreds of thousands,
+ * A compact list of byte ranges, backed by one array. A scattered diff has hundreds of thousands,
  * and many VMs may be saved at once. For one thread until it is complete.
  */
 public final class Ranges extends AbstractList<Data> implements RandomAccess {

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends bytes to a file, and leaves holes for blocks of zeros. For one thread at a time. */
 public final class SparseAppender implements ByteSink {
-  /** Smaller holes are not worth a call that may wait for the disk. */
+  /** Only holes of at least this size justify a truncate call, which may wait for the disk. */
   private static final long LARGE_HOLE_BYTES = 64 << 10;
 
   private final FileChannel file;
@@ -23,10 +23,7 @@ public final class SparseAppender implements ByteSink {
     this(file, sizeBytes, null);
   }
 
-  /**
-   * With the path of the file, a large one is written past the page cache. Call {@link #release}
-   * then.
-   */
+  /** Given a path, uses direct I/O for a large file. The caller must then call {@link #release}. */
   public SparseAppender(FileChannel file, long sizeBytes, @Nullable Path path) {
     this.writes = new DirectWrites(file, path);
     this.file = file;
@@ -34,7 +31,7 @@ public final class SparseAppender implements ByteSink {
     this.fileBytes = sizeBytes;
   }
 
-  /** Appends the remaining bytes of a buffer. Zeros at the end wait for {@link #finish}. */
+  /** Appends a buffer's remaining bytes. Trailing zeros extend the file only at {@link #finish}. */
   @Override
   public void write(ByteBuffer bytes) throws IOException {
     int length = bytes.remaining();
@@ -59,7 +56,7 @@ public final class SparseAppender implements ByteSink {
     writes.endRun();
   }
 
-  /** Leaves the file open. */
+  /** Releases the resources for direct I/O, but leaves the caller's channel open. */
   public void release() throws IOException {
     writes.close();
   }

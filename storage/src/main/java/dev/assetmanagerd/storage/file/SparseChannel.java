@@ -5,10 +5,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 
-/** A channel that knows of some zeros without reading them. */
+/** A channel that can skip runs of zeros, such as file holes, without reading them. */
 public interface SparseChannel extends ReadableByteChannel {
   /**
-   * Passes over the zeros that come next, and returns their number. 0 says nothing of what follows.
+   * Skips known zeros at the current position and returns their count. More zeros may still follow.
    */
   long skipZeros(long maxBytes) throws IOException;
 
@@ -18,7 +18,7 @@ public interface SparseChannel extends ReadableByteChannel {
   }
 
   /**
-   * Copies from any channel.
+   * Copies from a channel to a sink, skipping zeros if the channel supports that.
    *
    * @return the number of bytes; fewer than the limit only if the channel has ended
    */
@@ -27,7 +27,7 @@ public interface SparseChannel extends ReadableByteChannel {
     ByteBuffer buffer = Buffers.take();
     long done = 0;
     while (done < maxBytes) {
-      // Even a sink that hashes the zeros returns soon, and can be stopped then.
+      // Limit each run of zeros, so that a sink that hashes them can be cancelled promptly.
       long count = skipZeros(channel, Math.min(maxBytes - done, 64 << 20));
       if (count > 0) {
         sink.writeZeros(count);

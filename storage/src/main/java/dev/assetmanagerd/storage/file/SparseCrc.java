@@ -6,9 +6,9 @@ import java.nio.file.Path;
 import java.util.zip.CRC32C;
 
 /**
- * A checksum that is cheap enough for a paused VM: the CRC32C of each block that is not all zeros,
- * preceded by its number, and then of the size. It finds damage, but no forgery. This is stored
- * format.
+ * A checksum fast enough to compute while a VM is paused: the CRC32C of each non-zero block,
+ * preceded by its number, and then of the file size. It detects damage, but not tampering. The
+ * values are stored, so the algorithm must not change.
  */
 public final class SparseCrc extends BlockSink {
   private static final int READ_BYTES = 64 << 10;
@@ -18,8 +18,8 @@ public final class SparseCrc extends BlockSink {
   private long nextBlock;
 
   /**
-   * Hundreds of resumes may call this at once, and each thread keeps a buffer of the size that it
-   * reads.
+   * Computes a file's checksum. Uses small reads, because hundreds of resumes may call this at
+   * once, and the JDK keeps a buffer of the read size for each thread.
    */
   public static int of(Path file) throws IOException {
     SparseCrc crc = new SparseCrc();

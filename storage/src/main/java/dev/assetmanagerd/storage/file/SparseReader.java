@@ -15,8 +15,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a file, and makes up the zeros of its holes. Reading holes is slower, fills the page cache,
- * and sends them over the network from an NFS server. One thread reads; any thread may close it.
+ * Reads a file, generating zeros for its holes instead of reading them. Reading holes is slower,
+ * fills the page cache, and sends them over the network from an NFS server. One thread reads; any
+ * thread may close it.
  */
 public final class SparseReader implements SparseChannel {
   /** For smaller files, loading the C library takes longer than it can save. */
@@ -27,12 +28,14 @@ public final class SparseReader implements SparseChannel {
 
   private final FileChannel file;
 
-  /** A second descriptor of the file, because the JDK cannot look for holes. Or -1. */
+  /**
+   * A second descriptor for finding holes, which the JDK cannot do; -1 if holes are simply read.
+   */
   private int fd;
 
   private long position;
 
-  /** Zeros come up to here, and then data up to {@link #dataEnd}. */
+  /** The end of the current hole. Data follows up to {@link #dataEnd}. */
   private long holeEnd;
 
   private long dataEnd;
@@ -53,7 +56,9 @@ public final class SparseReader implements SparseChannel {
     return new SparseReader(file, large ? descriptor(path, before.fileKey()) : -1, offset);
   }
 
-  /** Opens a blob that is sent elsewhere. If a large one is not in the page cache, it stays out. */
+  /**
+   * Opens a blob for sending. A large blob that is not in the page cache is read with direct I/O.
+   */
   public static SparseReader openToSend(Path blob, long offset, OpenOption... options)
       throws IOException {
     SparseReader reader = open(blob, offset, options);
@@ -75,7 +80,10 @@ public final class SparseReader implements SparseChannel {
     }
   }
 
-  /** Returns -1 if the path has come to name another file, whose holes are other ones. */
+  /**
+   * Opens a native descriptor for the file. Returns -1 on failure, or if the file was replaced
+   * meanwhile.
+   */
   private static int descriptor(Path path, @Nullable Object fileKey) {
     LibC libC = LibC.INSTANCE;
     if (libC == null) {
@@ -90,7 +98,7 @@ public final class SparseReader implements SparseChannel {
         return fd;
       }
     } catch (LastErrorException | IOException e) {
-      // Then the holes are read.
+      // Fall back to reading the holes.
     }
     if (fd >= 0) {
       libC.close(fd);
@@ -98,7 +106,7 @@ public final class SparseReader implements SparseChannel {
     return -1;
   }
 
-  /** Copies a range of a file, and returns how many bytes of it there are. */
+  /** Copies a range of a file to a sink, and returns the number of bytes copied. */
   @CanIgnoreReturnValue
   public static long copy(
       Path path, long offset, long maxBytes, ByteSink sink, OpenOption... options)

@@ -10,14 +10,14 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Guards something that steps use, one at a time, like an open file. Closing the guard releases it.
- * If a step is still using it, that step releases it when it ends, because closing a file in which
- * another thread hangs would hang, too.
+ * Guards a resource, such as an open file, that {@link IoSteps} use one at a time. Closing the
+ * guard releases the resource. If a step is still using it, the release is deferred until that step
+ * ends, because closing a file on which another thread hangs would hang too.
  *
  * <p>Thread-safe.
  */
 public final class StepGuard {
-  /** A step that does not hang ends sooner. */
+  /** How long closing waits for the current step before assuming that it hangs. */
   private static final long CLOSE_WAIT_SECONDS = 2;
 
   private final IoSteps steps;
@@ -66,7 +66,7 @@ public final class StepGuard {
     step(what, action.asCall());
   }
 
-  /** Releases it, now or when the current step ends. Waits only a moment. */
+  /** Releases the resource, now or when the current step ends. Waits only briefly. */
   public void close() {
     boolean now;
     lock.lock();

@@ -1,8 +1,12 @@
 /**
- * File system calls that the JDK does not offer: durable renames, kinds of failures, retries on
- * stale handles, reflinks.
+ * File operations that the JDK lacks: sparse files, reflinks, direct I/O, preallocation, and
+ * handling of disk and NFS errors.
  *
- * <p>This package must not know blobs or placement.
+ * <p>Start with {@code SparseFiles} and {@code ByteSink}; {@code LibC} has the main native
+ * bindings. This package starts no threads: calls block the caller, unless an {@code IoSteps} moves
+ * them to its own pool.
+ *
+ * <p>It must not depend on blobs or placement.
  */
 @NullMarked
 package dev.assetmanagerd.storage.file;

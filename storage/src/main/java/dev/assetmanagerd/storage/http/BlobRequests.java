@@ -8,7 +8,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The requests of one read of a blob. Each answer must tell the size, and have the same version.
+ * Sends the requests for one download. Every response must state the size and describe the same
+ * version.
  */
 final class BlobRequests implements WebResponse.Request {
   private final HttpExchanges exchanges;

@@ -15,7 +15,6 @@ import org.slf4j.LoggerFactory;
 final class CheckedResolver implements DnsResolver {
   private static final Logger log = LoggerFactory.getLogger(CheckedResolver.class);
 
-  /** Looks names up. */
   @FunctionalInterface
   interface Names {
     InetAddress[] resolve(String host) throws UnknownHostException;

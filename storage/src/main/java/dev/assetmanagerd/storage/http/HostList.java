@@ -17,7 +17,7 @@ final class HostList {
   private static final int MAX_PORT = 65535;
 
   /**
-   * @param below whether the entry means the names below the host, not the host itself
+   * @param below whether the entry means the host's subdomains, not the host itself
    * @param port "*" for any, empty for the scheme's default
    */
   private record Entry(String host, boolean below, String port) {

@@ -60,7 +60,7 @@ final class HttpExchanges implements AutoCloseable {
   private final Optional<WebProxy> proxy;
   private final CloseableHttpClient client;
 
-  /** Connects to the proxy alone, which may have a private address. */
+  /** Connects only to the proxy, which is allowed to have a private address. */
   private final CloseableHttpClient proxyClient;
 
   private final ScheduledExecutorService watchdog;
@@ -133,7 +133,7 @@ final class HttpExchanges implements AutoCloseable {
   }
 
   /**
-   * Sends a request whose secrets a redirect must not take to another server.
+   * Sends a request with credentials, which must not follow a redirect to another server.
    *
    * @param headers for the first address, and for each one that a redirect leads to
    * @param form the body; null for none
@@ -167,7 +167,7 @@ final class HttpExchanges implements AutoCloseable {
         Kind.REFUSED, location, "redirects more than " + MAX_REDIRECTS + " times", null);
   }
 
-  /** Behind a proxy, names often cannot be resolved. Then only the proxy can check the address. */
+  /** Checks the target's address if it resolves here. Otherwise only the proxy can check it. */
   private void checkAddressIfKnown(HttpLocation target) throws ForbiddenAddressException {
     try {
       var unused = resolver.resolve(target.host());
@@ -239,7 +239,7 @@ final class HttpExchanges implements AutoCloseable {
     } finally {
       alarm.cancel(false);
     }
-    // Without a tunnel, the answer is the proxy's own, and must not pass for the server's.
+    // If no tunnel was established, the response came from the proxy rather than the server.
     if (proxied
         && (answer.status() == 407 || (target.isTls() && context.getSSLSession() == null))) {
       answer.close();
@@ -273,7 +273,7 @@ final class HttpExchanges implements AutoCloseable {
         || (cause != null && hasUnknownAuthority(cause));
   }
 
-  /** Converts a response without the object to an exception. */
+  /** Converts an error response to an exception. */
   static IOException failure(Answer answer) {
     int status = answer.status();
     HttpLocation location = answer.location();

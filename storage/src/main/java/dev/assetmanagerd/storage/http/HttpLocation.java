@@ -11,7 +11,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An allowed address in its canonical form: lower-case scheme and host, no default port, a path,
+ * An allowed URL in its canonical form: lower-case scheme and host, no default port, a path,
  * upper-case percent-encodings.
  *
  * @param uri in canonical form
@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 record HttpLocation(URI uri) {
   private static final int MAX_CHARS = 1024;
 
-  /** Redirects may lead to signed addresses, which are long. */
+  /** A higher limit for redirects, which often lead to long signed URLs. */
   private static final int MAX_REDIRECT_CHARS = 8192;
 
   private static final int HTTP_PORT = 80;
@@ -33,7 +33,10 @@ record HttpLocation(URI uri) {
   private static final Pattern ENCODED = Pattern.compile("%[0-9A-Fa-f]{2}");
   private static final Pattern ENCODED_CONTROL = Pattern.compile("%([01][0-9A-F]|7F)");
 
-  /** Parameters of signed addresses, which expire and are secret. */
+  /**
+   * Query parameters that mark a signed URL. Such URLs are rejected, because they expire and are
+   * secret.
+   */
   private static final Set<String> SIGNATURES =
       Set.of(
           "x-amz-signature",
@@ -110,7 +113,7 @@ record HttpLocation(URI uri) {
     return uri.getPort() >= 0 ? uri.getPort() : ownPort(isTls());
   }
 
-  /** Returns the address for messages, without parts that may be secret. */
+  /** Returns the URL for use in messages, without credentials or query. */
   String shown() {
     return shown(uri.toString());
   }

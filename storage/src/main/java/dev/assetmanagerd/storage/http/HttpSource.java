@@ -26,7 +26,7 @@ import org.apache.hc.client5.http.utils.DateUtils;
  * blocks for I/O.
  */
 public final class HttpSource implements BlobReader, AutoCloseable {
-  /** Responses of servers that do not support HEAD. */
+  /** Status codes that suggest that a server does not support HEAD. */
   private static final Set<Integer> NO_HEAD = Set.of(400, 403, 405, 501);
 
   private final HttpExchanges exchanges;

@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
 public final class HttpSourceException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  /** What kind of failure it is. */
   public enum Kind {
     /** The source cannot be reached, broke off, or is overloaded. Trying again may help. */
     UNAVAILABLE,
@@ -27,7 +26,6 @@ public final class HttpSourceException extends IOException {
     this.kind = kind;
   }
 
-  /** What kind of failure it is. */
   public Kind kind() {
     return kind;
   }

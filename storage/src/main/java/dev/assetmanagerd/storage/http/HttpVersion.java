@@ -20,7 +20,10 @@ record HttpVersion(long sizeBytes, String etag, String lastModified) {
           "bytes ((?<from>[0-9]{1,18})-(?<to>[0-9]{1,18})|\\*)/((?<total>[0-9]{1,18})|\\*)");
   private static final Pattern LENGTH = Pattern.compile("[0-9]{1,18}");
 
-  /** Throws unless the answer is about the content, and has its size. */
+  /**
+   * Reads the version from a response. Throws if the response is an error or does not state the
+   * size.
+   */
   static HttpVersion of(Answer answer) throws IOException {
     if (answer.status() != 200 && answer.status() != 206 && answer.status() != 416) {
       throw HttpExchanges.failure(answer);

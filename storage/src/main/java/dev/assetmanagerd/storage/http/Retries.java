@@ -34,13 +34,13 @@ final class Retries {
   private final Random jitter = new Random();
 
   /**
-   * @param patient whether to pause longer, and to obey Retry-After. Not if a VM may be waiting
+   * @param patient whether to back off longer and obey Retry-After; false if a VM may be waiting
    */
   Retries(boolean patient) {
     this.patient = patient;
   }
 
-  /** Returns the last answer, whatever its status is. */
+  /** Sends a request with retries, and returns the last response even if it is an error. */
   Answer send(Attempt attempt) throws IOException {
     long end = System.nanoTime() + TIMEOUT.toNanos();
     for (int retries = 0; ; retries++) {
@@ -67,7 +67,7 @@ final class Retries {
     }
   }
 
-  /** Retry-After has seconds or a date. A date is by the server's clock. */
+  /** Parses Retry-After, which is either a number of seconds or a date by the server's clock. */
   private static long wantedSeconds(Answer answer) {
     String wanted = answer.header("Retry-After");
     if (wanted.matches("\\d{1,9}")) {
@@ -105,7 +105,7 @@ final class Retries {
     }
   }
 
-  /** Makes this pause and all later ones fail. For any thread. */
+  /** Aborts the current back-off and all later ones. May be called from any thread. */
   void cancel() {
     cancelled.countDown();
   }

@@ -23,14 +23,16 @@ import org.apache.hc.core5.http.Header;
 public final class WebClient implements AutoCloseable {
   private static final int MAX_LOGINS = 3;
 
-  /** Logs in at the servers that ask for it. A redirect may lead to several. */
+  /** Authenticates with servers that require it. Redirects may involve several servers. */
   public interface Logins {
     Logins NONE = target -> Optional.empty();
 
-    /** Returns the header Authorization for an address. */
+    /** Returns the {@code Authorization} header for a URL. */
     Optional<String> authorization(URI target);
 
-    /** Takes the header WWW-Authenticate of a status 401, and returns whether to retry. */
+    /**
+     * Handles the {@code WWW-Authenticate} header of a 401 response, and returns whether to retry.
+     */
     default boolean logIn(URI target, String challenges) throws IOException {
       return false;
     }

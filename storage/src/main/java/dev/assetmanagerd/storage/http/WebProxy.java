@@ -15,7 +15,10 @@ import org.apache.hc.core5.http.HttpHost;
  * @param except hosts that are reached directly, as in {@link HttpSourceOptions#hosts}
  */
 public record WebProxy(URI url, List<String> except) {
-  /** Many proxies open tunnels only to port 443, but pass on plain HTTP to any port. */
+  /**
+   * The proxy refused a tunnel. Many allow tunnels only to port 443, but forward plain HTTP to any
+   * port.
+   */
   public static final class TunnelForbiddenException extends IOException {
     private static final long serialVersionUID = 1L;
   }

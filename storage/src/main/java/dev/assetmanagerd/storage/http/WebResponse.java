@@ -14,10 +14,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A response, which reads as its body. If the body breaks off, it requests the rest. It never joins
- * two versions of a file unnoticed: either the server vouches for the version, or the caller
- * verifies a checksum, or the file is read again from its start and compared. For one reading
- * thread; any thread may close it.
+ * Streams the body of an HTTP response, and resumes it if the connection breaks. It never joins two
+ * versions of a file unnoticed: either the server vouches for the version, or the caller verifies a
+ * checksum, or the file is read again from its start and compared. For one reading thread; any
+ * thread may close it.
  */
 public final class WebResponse extends InputStream implements ReadableByteChannel {
   private static final int MAX_BREAKS_OF_A_BLOB = 16;
@@ -37,10 +37,10 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
   private long end;
   private int breaksLeft = Integer.MAX_VALUE;
 
-  /** The ETag or time of the file that the bytes so far are from; may be empty. */
+  /** The ETag or Last-Modified value of the content read so far; may be empty. */
   private String version = "";
 
-  /** Of the bytes so far; null if the caller verifies them. */
+  /** The digest of the bytes read so far; null if the caller verifies the content itself. */
   private @Nullable MessageDigest digest = Digests.newSha256();
 
   private WebResponse(Request request, Retries retries, long offset, long end) throws IOException {
@@ -100,7 +100,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
     return HttpVersion.length(first).orElse(-1);
   }
 
-  /** Describes a status other than 200. */
+  /** Returns the exception for this response's error status. */
   public IOException failure() {
     return HttpExchanges.failure(first);
   }
@@ -197,12 +197,14 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
 
   private void requireOpen() throws ClosedChannelException {
     if (!isOpen()) {
-      current.close(); // It may have arrived since.
+      current.close(); // This response may have arrived after close().
       throw new ClosedChannelException();
     }
   }
 
-  /** For an empty range, this requests one byte, to learn whether the file exists. */
+  /**
+   * Builds the Range header. An empty range requests one byte, to learn whether the file exists.
+   */
   private String range() {
     return "bytes=" + position + "-" + (end == Long.MAX_VALUE ? "" : Math.max(position, end - 1));
   }

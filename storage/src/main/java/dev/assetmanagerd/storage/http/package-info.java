@@ -6,6 +6,9 @@
  * {@link dev.assetmanagerd.storage.http.HostList} the host, and {@link
  * dev.assetmanagerd.storage.http.AddressRules} the network address that it resolves to. All three
  * are applied to each redirect, too.
+ *
+ * <p>Start with {@code HttpSource} for web assets, or {@code WebClient} for pulls. Requests block
+ * the caller's thread; a watchdog thread aborts those that get no response in time.
  */
 @NullMarked
 package dev.assetmanagerd.storage.http;

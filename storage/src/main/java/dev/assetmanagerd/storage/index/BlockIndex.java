@@ -14,7 +14,8 @@ import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
 
 /**
- * The format of an index. Numbers are big-endian.
+ * The file format of a block index, which lists a hash for each block of a blob. Numbers are
+ * big-endian.
  *
  * <pre>
  *   "AMB1"
@@ -41,8 +42,8 @@ public final class BlockIndex {
   }
 
   /**
-   * Returns the CRC-32C and the CRC-32 of the remaining bytes, which stay in the buffer. The CPU
-   * computes both, and a collision only costs time.
+   * Hashes a block without consuming it, by combining its CRC-32C and CRC-32. Both are
+   * hardware-accelerated, and a collision only costs time, because the whole blob is verified.
    */
   public static long hash(ByteBuffer block) {
     if (SparseFiles.isZero(block)) {
@@ -68,8 +69,7 @@ public final class BlockIndex {
   /**
    * Copies an index.
    *
-   * @throws IOException as soon as it shows that the index is damaged, or not for a blob of this
-   *     size
+   * @throws IOException if the index is damaged, or is not for a blob of this size
    */
   public static void copy(InputStream in, long blobBytes, OutputStream out) throws IOException {
     IndexWriter writer = new IndexWriter(out);
@@ -77,7 +77,7 @@ public final class BlockIndex {
     writer.finish(blobBytes);
   }
 
-  /** Returns the bytes of the blocks that are not zeros. The last block always takes space. */
+  /** Returns the disk space that a blob needs: its non-zero blocks, and always its last block. */
   public static long dataBytes(InputStream index, long blobBytes) throws IOException {
     IndexReader reader = new IndexReader(index, blobBytes);
     long blocks = 0;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.index;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** Tells apart how the bytes of transfers have come. Thread-safe. */
+/** Counts how many bytes of a transfer were sent, skipped as zeros, or reused. Thread-safe. */
 public final class ByteCounts {
   private final LongAdder moved = new LongAdder();
   private final LongAdder skipped = new LongAdder();

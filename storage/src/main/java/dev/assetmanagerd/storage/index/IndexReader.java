@@ -8,7 +8,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import java.util.zip.Checksum;
 
-/** Reads the hashes of a {@link BlockIndex} in order. For one thread. */
+/** Reads the hashes of a {@link BlockIndex} in order. Not thread-safe. */
 public final class IndexReader {
   private final Checksum crc = new CRC32C();
   private final DataInputStream in;
@@ -46,7 +46,7 @@ public final class IndexReader {
     return zeros ? BlockIndex.ZEROS : in.readLong();
   }
 
-  /** Passes over further blocks of zeros after one, and returns their number. */
+  /** Skips the rest of the current run of zero blocks, and returns how many it skipped. */
   public long skipZeros(long maxBlocks) {
     long count = zeros ? Math.min(leftInRecord, maxBlocks) : 0;
     leftInRecord -= count;

@@ -11,8 +11,8 @@ import java.util.zip.CheckedOutputStream;
 import java.util.zip.Checksum;
 
 /**
- * Writes a {@link BlockIndex} while the bytes of its blob pass. Until {@link #finish}, nothing is
- * written for the first 4 MiB. For one thread.
+ * Writes a {@link BlockIndex} from a stream of the blob's content. Until {@link #finish}, nothing
+ * is written for the first 4 MiB. Not thread-safe.
  */
 public final class IndexWriter extends BlockSink {
   private static final int BUFFER_BYTES = 32 << 10;

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * Finds blocks by their hashes in a few blobs, called bases, with at most 8 MiB of memory.
  *
  * <p>All blocks are listed in a file, in their order. A table in memory points into that list. If
- * the blocks are too many, the table has only a sample. That loses little: files move as a whole,
- * so the block after a match is tried first. For one thread.
+ * the blocks are too many, the table has only a sample. Few matches are lost, because matching
+ * blocks come in runs, and the block after a match is tried first. Not thread-safe.
  */
 public final class KnownBlocks implements Closeable {
   /** An entry has a hash, then the number of a base in one byte and an offset in seven. */
@@ -30,7 +30,7 @@ public final class KnownBlocks implements Closeable {
   private static final int PROBES = 16;
   private static final long LOW_HALF = 0xffffffffL;
 
-  /** Where a block is. */
+  /** The position of a block: the number of its base, and its byte offset there. */
   public record Place(int base, long offset) {}
 
   private final FileChannel list;
@@ -39,7 +39,7 @@ public final class KnownBlocks implements Closeable {
   private int entries;
   private int bases;
 
-  /** The high half of a hash, and the number of its entry plus one. */
+  /** The hash table. Each slot packs the upper half of a hash with its entry's number plus one. */
   private long @Nullable [] slots;
 
   private int lastFound = -1;

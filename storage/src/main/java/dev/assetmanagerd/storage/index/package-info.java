@@ -1,8 +1,11 @@
 /**
- * Indexes of the 4 KiB blocks of blobs. They tell which blocks are zeros, and which ones another
- * blob has too. An index is only a hint: the SHA-256 of the whole blob decides.
+ * Indexes the 4 KiB blocks of blobs, so that a transfer can skip zeros and blocks that the receiver
+ * already has. An index is only a hint: the whole blob is still verified against its digest.
  *
- * <p>This package must not know stores or the cache.
+ * <p>Start with {@code BlockIndex} for the format, then {@code KnownBlocks} for matching.
+ * Everything runs on the caller's thread, and readers and writers must not be shared.
+ *
+ * <p>This package must not depend on stores or the cache.
  */
 @NullMarked
 package dev.assetmanagerd.storage.index;

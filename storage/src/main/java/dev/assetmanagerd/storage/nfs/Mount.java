@@ -23,7 +23,6 @@ public record Mount(
     options = List.copyOf(options);
   }
 
-  /** Returns whether this is an NFS mount. */
   public boolean isNfs() {
     return NFS_TYPES.contains(type);
   }

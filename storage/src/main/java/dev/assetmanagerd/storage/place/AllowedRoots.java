@@ -98,7 +98,10 @@ final class AllowedRoots {
     return next;
   }
 
-  /** Returns false if somebody else has created it first. The caller checks what is there. */
+  /**
+   * Creates a directory. Returns false if the path already exists, which the caller must then
+   * check.
+   */
   private static boolean make(Path directory, List<Created> created) throws IOException {
     try {
       Files.createDirectory(directory);

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
 
-/** Identifies one run of the kernel. Data that was not flushed can be trusted only within it. */
+/** Identifies the current boot of the host. Unflushed data can be trusted only within one boot. */
 public final class BootId {
   /** Tests that simulate a reboot name another file with this system property. */
   public static final String FILE_PROPERTY = "assetmanagerd.bootid";

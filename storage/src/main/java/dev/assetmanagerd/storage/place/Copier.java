@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 
-/** Creates the files of one request that can share nothing with their sources. */
+/** Copies those files of a request that can be neither hard-linked nor reflinked. */
 @FunctionalInterface
 interface Copier extends AutoCloseable {
   /** Copies on the caller's thread. */

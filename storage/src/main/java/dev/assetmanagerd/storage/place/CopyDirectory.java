@@ -29,10 +29,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A directory in a root for copies that no VM has yet: {@code .assetmanagerd-copies-0}, or the next
- * number that no other process uses. Only this process's user can enter it. A file {@code lock} in
- * it is locked as long as the process lives. The next process that finds it unlocked deletes what
- * was left unfinished.
+ * The directory for ready copies under an allowed root: {@code .assetmanagerd-copies-0}, or the
+ * next number that no other process uses. Only this process's user can enter it. A file {@code
+ * lock} in it is locked as long as the process lives. The next process that finds it unlocked
+ * deletes what was left unfinished.
  *
  * <p>Thread-safe; blocks for I/O.
  */
@@ -45,10 +45,10 @@ final class CopyDirectory implements AutoCloseable {
 
   private static final int MAX_PROCESSES = 64;
 
-  /** Copies are deleted when less than this part of a disk is free. */
+  /** Ready copies are deleted when less than this fraction of the disk is free. */
   private static final double FREE = 0.1;
 
-  /** Copies that are made ahead take at most this part of a disk. */
+  /** Ready copies may use at most this fraction of the disk. */
   private static final double SHARE = 0.25;
 
   private final Path path;
@@ -59,7 +59,7 @@ final class CopyDirectory implements AutoCloseable {
     this.lock = lock;
   }
 
-  /** Something that needs space on the disk, and can be repeated. */
+  /** A write that can be retried after disk space has been freed. */
   interface Writing<T> {
     T run() throws IOException;
   }
@@ -97,7 +97,10 @@ final class CopyDirectory implements AutoCloseable {
         : null;
   }
 
-  /** Returns false if the name is somebody else's, such as that of the node beside an agent. */
+  /**
+   * Creates the directory. Returns false if another user owns it, such as a node on the agent's
+   * host.
+   */
   private static boolean make(Path path) throws IOException {
     try {
       Files.createDirectory(
@@ -121,10 +124,9 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   /**
-   * Notes where a request puts copies before they get their names. If this process dies, the next
-   * one removes that directory.
+   * Records a request's staging directory, so that the next process can remove it after a crash.
    *
-   * @return the note, which the request deletes when it ends
+   * @return the marker, which the request deletes when it ends
    */
   Path noteStaging(Path staging) throws IOException {
     return Files.createSymbolicLink(path.resolve(NOTE + UUID.randomUUID()), staging.toRealPath());
@@ -150,7 +152,7 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   /**
-   * Moves a finished copy away.
+   * Moves a ready copy of the source to {@code target}.
    *
    * @param target does not exist yet
    * @return false if there is none, or the target is under another mount
@@ -208,7 +210,7 @@ final class CopyDirectory implements AutoCloseable {
     }
   }
 
-  /** Checks a copy before anybody can get it. */
+  /** Verifies a copy before it becomes available to VMs. */
   interface Check {
     /** Returns false if the check was skipped. */
     boolean run(Path copy) throws IOException;
@@ -283,7 +285,7 @@ final class CopyDirectory implements AutoCloseable {
   }
 
   private List<Path> finished(String content) throws IOException {
-    // A VM waits here, and any other glob would have to be compiled.
+    // Filter by hand, because compiling a glob would delay the VM's start.
 
     List<Path> files = DurableFiles.list(path, "*");
     files.removeIf(
@@ -295,7 +297,7 @@ final class CopyDirectory implements AutoCloseable {
     return files;
   }
 
-  /** Returns whether the disk has room for a copy that nobody needs yet. */
+  /** Whether the disk has enough free space for another ready copy. */
   boolean hasRoomAhead(long bytes) throws IOException {
     long taken = bytes;
     for (Path copy : DurableFiles.list(path, "*.*")) {
@@ -349,7 +351,7 @@ final class CopyDirectory implements AutoCloseable {
     }
   }
 
-  /** Lets other processes have the directory. */
+  /** Unlocks the directory, so that another process can take it over. */
   @Override
   public void close() {
     try {

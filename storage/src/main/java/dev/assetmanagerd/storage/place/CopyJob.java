@@ -21,7 +21,7 @@ final class CopyJob {
   final CopyDirectory directory;
   final PlacementSource.OfFile source;
 
-  /** Verifies the copy instead of its SHA-256, unless it is empty. */
+  /** The digest to verify the copy against; empty to use its SHA-256. */
   private final String sparseDigest;
 
   /** Whether it was begun before any VM asked for it. */
@@ -40,7 +40,10 @@ final class CopyJob {
     this.ahead = ahead;
   }
 
-  /** Makes the copy. Only one that a VM has asked for may take the space of other copies. */
+  /**
+   * Makes the copy. If the disk is full and a VM requested this copy, deletes ready copies and
+   * retries.
+   */
   void run() throws IOException {
     try {
       copy();
@@ -63,7 +66,7 @@ final class CopyJob {
         this::verify);
   }
 
-  /** Checks the copy against its checksum. Returns false as soon as a VM waits for it. */
+  /** Verifies the copy's checksum. Stops early and returns false if a VM starts waiting for it. */
   private boolean verify(Path file) throws IOException {
     Digests digests = Digests.toVerify(sparseDigest);
     try (SparseReader bytes = SparseReader.open(file, 0)) {

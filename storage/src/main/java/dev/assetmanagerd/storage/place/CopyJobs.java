@@ -87,7 +87,7 @@ final class CopyJobs implements AutoCloseable {
     await(sources.stream().map(source -> claim(directory, source)).toList(), awaited);
   }
 
-  /** Returns a running job that nobody else waits for. */
+  /** Claims a running job that no other request waits for, or starts a new one. */
   private synchronized CopyJob claim(CopyDirectory directory, PlacementSource.OfFile source) {
     CopyJob copy =
         unclaimed(directory, source)
@@ -136,7 +136,10 @@ final class CopyJobs implements AutoCloseable {
     return copy.cancelled;
   }
 
-  /** Callers who gave up must not fill the disk. One copy is always made for their next call. */
+  /**
+   * Whether a queued job should still run. If its caller gave up, one copy is always made for the
+   * retry, but further ones only if the disk has space.
+   */
   private boolean isWanted(CopyJob copy) throws IOException {
     synchronized (this) {
       if (copy.claimed) {

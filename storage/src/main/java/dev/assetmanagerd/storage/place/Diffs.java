@@ -14,7 +14,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Works with files whose holes stand for the bytes of a parent. Lists of ranges are sorted. */
+/**
+ * Range operations for diff files, in which a hole means "same as the parent". All lists are
+ * sorted.
+ */
 public final class Diffs {
 
   private Diffs() {}
@@ -49,7 +52,7 @@ public final class Diffs {
     return all;
   }
 
-  /** Closes the smallest gaps between ranges, until at most so many are left. */
+  /** Merges ranges across their smallest gaps until at most {@code count} remain. */
   public static List<Data> atMost(int count, List<Data> ranges) {
     List<Data> left = ranges;
     for (long gap = SparseFiles.BLOCK_BYTES; left.size() > count; gap *= 2) {

@@ -24,8 +24,9 @@ final class EmptyDiskFiles {
   }
 
   /**
-   * No VM waits for the flush of an empty disk, so a power cut can leave a part of one: a file that
-   * lacks bytes of a new disk, and has no others. A guest's first flush covers the whole file.
+   * Whether a file is an empty disk that a power cut left incomplete: some of the expected data is
+   * missing, and it has no other data. This can happen because new disks are not flushed until the
+   * guest's first flush.
    */
   static boolean isPartOf(PlacementSource.OfBlocks blocks, Inode existing) throws IOException {
     if (existing.size() != 0 && existing.size() != blocks.sizeBytes()) {

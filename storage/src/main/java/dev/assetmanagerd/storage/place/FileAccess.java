@@ -24,9 +24,9 @@ public record FileAccess(Optional<FileOwner> owner, Set<PosixFilePermission> per
   }
 
   /**
-   * Converts the mode of chmod.
+   * Converts a numeric file mode.
    *
-   * @param mode nine bits; the highest one lets the owner read
+   * @param mode nine permission bits, as for chmod
    */
   public static FileAccess of(Optional<FileOwner> owner, int mode) {
     PosixFilePermission[] all = PosixFilePermission.values(); // in the order of the bits

@@ -146,7 +146,7 @@ final class FileStager {
   private static PlacementException inTheWay(
       PlacementItem item, Path name, @Nullable Inode existing) {
     String found = Origins.of(existing);
-    // The directory may hold other volumes, so nobody is told to empty it for the sake of one disk.
+    // Suggest deleting only this disk, because the directory may hold other volumes.
     if (item.source() instanceof PlacementSource.OfBlocks
         && !found.isEmpty()
         && !found.startsWith(item.origin())) {
@@ -219,11 +219,10 @@ final class FileStager {
   }
 
   /**
-   * After a power cut, a file may have its stamp but not its bytes. So a copy is flushed before it
-   * is stamped. A small one gets neither, because comparing its bytes costs a repeated request less
-   * than a flush costs every request.
+   * Stamps a copy, flushing it first so that a power cut cannot leave the stamp without the data.
+   * Small copies are skipped: comparing them on a repeated request is cheaper than always flushing.
    *
-   * @param durable true for a ready copy, and for a clone, whose metadata is written in order
+   * @param durable whether no flush is needed, as for a ready copy or a reflink
    */
   private static void stamp(Copy copy, boolean durable, String stamp) throws IOException {
     if (!durable && !ReadyCopies.isLarge(copy.source())) {
@@ -255,8 +254,8 @@ final class FileStager {
   private @Nullable Made stageLink(
       PlacementItem item, PlacementSource.OfFile file, Inode source, @Nullable Inode existing)
       throws IOException {
-    // Bytes that are secret in one asset may be public in another. Its VM needs a known user to
-    // share them.
+    // The same blob may be secret in one asset and public in another. A VM that uses the public
+    // asset can share the blob only if we know which user to grant access to.
     boolean secret =
         SecretBlobs.isSecret(source)
             && (item.secret() || access.owner().isPresent())
@@ -322,7 +321,7 @@ final class FileStager {
       throws IOException {
     Path temp = staging.newFile();
     boolean writable = item.mode() == PlacementMode.COPY;
-    String stamp = ContentStamp.ofPlaced(file, writable); // now: the blob may be restored meanwhile
+    String stamp = ContentStamp.ofPlaced(file, writable); // before the blob can be replaced
     boolean cloned = reflink.tryClone(file.path(), temp);
     boolean moved = !cloned && file.movable() && tryMove(file.path(), temp);
     unfinished.add(

@@ -3,7 +3,7 @@ package dev.assetmanagerd.storage.place;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The paths that a request holds until it ends. For one thread. */
+/** Keeps a request's file descriptors open, and closes them together. Not thread-safe. */
 final class HeldPaths implements AutoCloseable {
   private final List<HeldPath> all = new ArrayList<>();
 

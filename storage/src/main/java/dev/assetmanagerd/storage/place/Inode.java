@@ -25,7 +25,7 @@ record Inode(Path path, Map<String, Object> attributes) {
   private static final int KIND = 0170000;
   private static final int OWN_UID = Math.toIntExact(new UnixSystem().getUid());
 
-  /** Returns null if there is nothing. */
+  /** Reads a path's attributes; null if it does not exist. */
   static @Nullable Inode of(Path path) throws IOException {
     try {
       return read(path, Set.of(LinkOption.NOFOLLOW_LINKS));

@@ -37,8 +37,9 @@ final class LinkedBlobs {
   }
 
   /**
-   * Checks the copy that a VM gets instead of a link. A node makes its blobs linkable and names
-   * them by their digest, so somebody has changed one that has such a name and is not linkable.
+   * Checks a copy made in place of a hard link. Our blobs are created linkable, so if this one is
+   * not, its owner or mode was changed. Warns about that, and verifies the content if others could
+   * write it.
    */
   static void checkCopy(PlacementSource.OfFile blob, Path copy) throws IOException {
     Inode source = FileStager.source(blob.path());

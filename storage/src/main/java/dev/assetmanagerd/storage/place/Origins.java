@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notes on a VM's own disk what it was made from, so that a repeated request keeps what the VM has
- * written.
+ * Records in an extended attribute what a VM's disk was created from, so that a repeated prepare
+ * keeps what the VM has written.
  */
 final class Origins {
   private static final String ATTRIBUTE = "assetmanagerd.origin";
@@ -27,13 +27,19 @@ final class Origins {
     }
   }
 
-  /** For a disk, whose bytes nobody compares after a power cut. */
+  /**
+   * Records the origin and flushes the file, because a later prepare trusts it without comparing
+   * content.
+   */
   static void putAndFlush(Path file, String origin) throws IOException {
     put(file, origin);
     DurableFiles.syncFile(file);
   }
 
-  /** Empty if it has none. The VM's user can write anything there. */
+  /**
+   * Reads a file's origin; empty if it has none. The value is untrusted: the VM's user can change
+   * it.
+   */
   static String of(@Nullable Inode file) {
     ByteBuffer found = ByteBuffer.allocate(MAX_BYTES);
     try {

@@ -37,8 +37,8 @@ import java.util.function.Consumer;
  *       the right content, permissions and (if given) owner. A writable file whose content has
  *       changed is replaced atomically, unless its item has an origin. Processes that have the old
  *       file open keep it; others that open the path get the requested content.
- *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never takes
- *       what is left of a file for the whole.
+ *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never
+ *       mistakes a partial file for a complete one.
  * </ul>
  *
  * <p>Owners of a target directory, or of one between it and the root, are not trusted (they may be
@@ -54,7 +54,7 @@ import java.util.function.Consumer;
  * one wins.
  */
 public final class Placement {
-  /** Describes the set that a directory holds. Requests without it replace no file there. */
+  /** The manifest of the set in a directory. A request without one may not replace files there. */
   public static final String MANIFEST = "set.json";
 
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
@@ -209,10 +209,10 @@ public final class Placement {
   }
 
   /**
-   * The same, with a last check.
+   * Places files after a final check.
    *
-   * @param confirm sees the files when all are made, and none has its name; if it throws, none
-   *     appears
+   * @param confirm called when all files are staged but none is renamed yet; if it throws, none is
+   *     placed
    */
   public List<PlacedFile> place(
       Path targetDirectory,

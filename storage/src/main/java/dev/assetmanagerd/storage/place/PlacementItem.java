@@ -10,9 +10,9 @@ import java.nio.file.Path;
  *     characters, at most 255 bytes
  * @param mode how the file will be used
  * @param secret whether only the VM's user may read it
- * @param extendTo the size of a copy, if that is more than its source has
- * @param origin if not empty, no file is replaced. One whose origin begins with this text stays,
- *     with all that the VM has written to it. Any other fails the request
+ * @param extendTo the size to which a copy is extended, if larger than its source
+ * @param origin if not empty, no file is replaced. An existing file whose origin begins with this
+ *     text stays, with all that the VM has written to it. Any other fails the request
  */
 public record PlacementItem(
     PlacementSource source,

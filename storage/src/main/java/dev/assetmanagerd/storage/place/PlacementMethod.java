@@ -8,7 +8,7 @@ public enum PlacementMethod {
   REFLINKED,
   /** A separate file with all bytes copied. */
   COPIED,
-  /** A separate file that was copied before anybody asked for it. */
+  /** A ready copy, made before it was requested. */
   READY,
   /** The right file was already in place. */
   UNCHANGED

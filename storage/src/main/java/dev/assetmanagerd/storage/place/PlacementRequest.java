@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One running request. Everything is created in a staging directory first, and only then renamed.
- * Directories are looked up once and held. For one thread.
+ * Directories are looked up once and held. Not thread-safe.
  */
 final class PlacementRequest {
   private static final Logger log = LoggerFactory.getLogger(PlacementRequest.class);
@@ -159,8 +159,8 @@ final class PlacementRequest {
   }
 
   /**
-   * Lists the items and the temporary files that a directory has. Asking for each missing one would
-   * cost an exception.
+   * Lists which items and temporary files exist in a directory. One listing is cheaper than an
+   * exception for each missing file.
    */
   private static Set<String> present(HeldPath directory, List<PlacementItem> items)
       throws IOException {

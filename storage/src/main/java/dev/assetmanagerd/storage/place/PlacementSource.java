@@ -27,17 +27,18 @@ public sealed interface PlacementSource {
     }
 
     /**
-     * What copies are stamped with: the content, and the version of the file that they were made
-     * from. A restore may keep the inode and the modification time, but not the change time. That
-     * is left out if the file has hard links, because each new link changes it.
+     * Returns the {@link ContentStamp} for copies of this file: its checksum, and the version of
+     * the file that they were made from. A restore may keep the inode and the modification time,
+     * but not the change time. That is left out if the file has hard links, because each new link
+     * changes it.
      */
     String stamp() throws IOException {
       return stamp(false);
     }
 
     /**
-     * @param verified whether the copy has the checksum. It then stays valid if only the source's
-     *     change time changes, as with its first hard link
+     * @param verified whether the copy was verified against its checksum. It then stays valid if
+     *     only the source's change time changes, as with its first hard link
      */
     String stamp(boolean verified) throws IOException {
       if (content.isEmpty()) {
@@ -54,7 +55,7 @@ public sealed interface PlacementSource {
       return content + " " + version + " " + path;
     }
 
-    /** Whether a store or a cache has made it. These name files by their digest. */
+    /** Whether the file belongs to a store or cache, which name files by their digest. */
     boolean isBlob() {
       return !content.isEmpty() && String.valueOf(path.getFileName()).startsWith(content);
     }
@@ -87,9 +88,7 @@ public sealed interface PlacementSource {
   @SuppressWarnings("ArrayRecordComponent")
   record OfBytes(String name, byte[] bytes) implements PlacementSource {}
 
-  /**
-   * A large file with little data, which is in memory by its offsets. It is always the VM's own.
-   */
+  /** A large sparse file, given as in-memory data by offset. Each VM gets its own writable copy. */
   record OfBlocks(long sizeBytes, Map<Long, ByteBuffer> data) implements PlacementSource {
     public int dataBytes() {
       return data.values().stream().mapToInt(ByteBuffer::remaining).sum();

@@ -47,7 +47,7 @@ final class PlacementTurns {
    *
    * @param wanted equal for requests for the same files
    * @param awaited whether the caller still waits; only asked on this thread
-   * @throws InterruptedIOException if the caller gives up before its turn
+   * @throws InterruptedIOException if the caller gives up while waiting
    */
   Turn take(Path directory, Object wanted, BooleanSupplier awaited) throws InterruptedIOException {
     Turn turn = new Turn(directory, wanted, awaited);

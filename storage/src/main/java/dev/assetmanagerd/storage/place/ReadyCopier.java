@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes the files of one request from the {@link ReadyCopies}. For one thread. */
+/** Takes the files of one request from the {@link ReadyCopies}. Not thread-safe. */
 final class ReadyCopier implements Copier {
   private static final Logger log = LoggerFactory.getLogger(ReadyCopier.class);
 
-  /** How often a request waits for a further copy before it makes its own. */
+  /** How many times a request waits for another ready copy before it copies the file itself. */
   private static final int MAX_RETRIES = 3;
 
   private final ReadyCopies ready;
@@ -84,7 +84,10 @@ final class ReadyCopier implements Copier {
         });
   }
 
-  /** Waits for all copies before it moves one, so a caller who gives up leaves all to the next. */
+  /**
+   * Moves ready copies into staging, and returns those that needed no wait. Waits for all before
+   * moving any, so that a caller who gives up leaves them for its retry.
+   */
   private Set<Path> take(CopyDirectory directory, List<Copy> copies) throws IOException {
     Set<Path> withoutWaiting = new HashSet<>();
     Map<PlacementSource.OfFile, Integer> needed = new HashMap<>();

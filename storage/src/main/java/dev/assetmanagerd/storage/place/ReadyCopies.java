@@ -30,17 +30,19 @@ import org.slf4j.LoggerFactory;
  * <p>All large copies are made by {@link CopyJobs}, on threads of their own. If a caller gives up,
  * its copy is finished, and the next caller gets it. Each copy is given away once.
  *
- * <p>A copy is checked against its checksum before it waits for a VM. A VM that already waits for
- * it gets it without that check, like any file that it copies itself. A copy is valid only as long
- * as the file that it was made from is unchanged.
+ * <p>A copy is checked against its checksum before it becomes available. A VM that already waits
+ * for it gets it without that check, like any file that it copies itself. A copy is valid only as
+ * long as the file that it was made from is unchanged.
  *
  * <p>Thread-safe; blocks for I/O.
  */
 public final class ReadyCopies implements AutoCloseable {
-  /** With less data, a VM waits for no job and no flush: if no copy is ready, it makes its own. */
+  /**
+   * Files with less data are copied on the caller's thread, without a flush, if no copy is ready.
+   */
   public static final long LARGE_BYTES = 16 << 20;
 
-  /** With less data, making a copy is as quick as finding a ready one. */
+  /** Files with less data get no ready copies, because copying them is as fast as finding one. */
   public static final long MIN_BYTES = 2 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadyCopies.class);
@@ -53,9 +55,9 @@ public final class ReadyCopies implements AutoCloseable {
   private final Map<Path, CopyDirectory> directories = new ConcurrentHashMap<>();
 
   /**
-   * A copy that waits for a VM.
+   * A finished copy that no VM has taken yet.
    *
-   * @param content name of its content
+   * @param content its checksum
    * @param since when it was finished
    */
   public record Ready(Path file, String content, Instant since) {}
@@ -120,7 +122,7 @@ public final class ReadyCopies implements AutoCloseable {
         && SparseFiles.dataBytes(source.path()) >= minBytes;
   }
 
-  /** Estimates when the copies of these contents that are being made will be finished. */
+  /** Estimates the time until the running copy jobs for these checksums finish. */
   public Duration timeLeft(Collection<String> contents) {
     return jobs.timeLeft(contents);
   }
@@ -137,7 +139,7 @@ public final class ReadyCopies implements AutoCloseable {
 
   /**
    * Makes copies until this many are ready, and blocks meanwhile. Makes none if the file is small
-   * or can be cloned, or if the disk has no room for them.
+   * or can be cloned, or if the disk has no space for them.
    *
    * @param target a root or a directory below it; VMs below that root get the copies
    */
@@ -148,7 +150,7 @@ public final class ReadyCopies implements AutoCloseable {
   /**
    * Like {@link #keep(int, Path, PlacementSource.OfFile)}.
    *
-   * @param sparseDigest verifies the copies instead of their SHA-256, unless it is empty
+   * @param sparseDigest the digest to verify the copies against; empty to use their SHA-256
    * @param wanted polled several times a second; the copying stops when it returns false
    * @throws PlacementException with {@code SOURCE_CHANGED} if a copy has the wrong checksum
    */
@@ -180,7 +182,7 @@ public final class ReadyCopies implements AutoCloseable {
     }
   }
 
-  /** Returns the number of copies that VMs can get of a file. */
+  /** Counts the valid ready copies of a file. */
   public int count(PlacementSource.OfFile source) {
     int count = 0;
     for (CopyDirectory directory : directories.values()) {
@@ -219,7 +221,8 @@ public final class ReadyCopies implements AutoCloseable {
   /**
    * Deletes copies from disks that are nearly full, the oldest first.
    *
-   * @param before later ones stay, because a caller may be about to repeat its call
+   * @param before copies finished after this time are kept, because a caller may be about to repeat
+   *     its call
    */
   public void giveWay(Instant before) {
     inEachDirectory(

@@ -4,7 +4,6 @@ import java.nio.file.Path;
 
 /** Result of testing an allowed root with files from the blob directory. */
 public sealed interface RootReport {
-  /** The allowed root. */
   Path root();
 
   /**

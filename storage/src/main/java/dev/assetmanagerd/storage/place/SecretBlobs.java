@@ -48,9 +48,10 @@ public final class SecretBlobs {
   }
 
   /**
-   * Lets a user read a new link. If it is the only one, the users of earlier VMs lose their right.
+   * Grants a user read access through a new hard link. If no other VM links the blob, earlier
+   * users' access is revoked.
    *
-   * @return false if the file system has no ACLs, or no room for another entry
+   * @return false if the file system has no ACLs, or the ACL is full
    */
   static synchronized boolean grant(Path link, int uid) throws IOException {
     LibC libC = LibC.INSTANCE;
@@ -76,8 +77,9 @@ public final class SecretBlobs {
   public record Reader(Path link, OptionalInt uid) {}
 
   /**
-   * Takes the right from all users but those whose links still exist. Returns false, and changes
-   * nothing, while the file has other links: a VM is being prepared, or its directory was renamed.
+   * Revokes read access from all users except those whose links still exist. Returns false, and
+   * changes nothing, while the file has other links: a VM is being prepared, or its directory was
+   * renamed.
    *
    * @param blob its name in the cache, which may be gone
    * @param identity of the file

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * link where a file is about to be chowned or chmodded. The owner of the directory around it
  * (perhaps a guest's user) can replace it. So it is {@linkplain HeldPath held} and never looked up
  * by name again, and it is only used if it belongs to this user. It is created when it is first
- * needed. For one thread.
+ * needed. Not thread-safe.
  */
 final class StagingDirectory implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StagingDirectory.class);
@@ -35,10 +35,7 @@ final class StagingDirectory implements AutoCloseable {
   private static final Set<PosixFilePermission> OURS_ALONE =
       PosixFilePermissions.fromString("rwx------");
 
-  /**
-   * The last close of a deleted directory frees its block, for which the kernel may wait for the
-   * disk.
-   */
+  /** Closes deleted directories in the background, because the last close may wait for the disk. */
   private static final Executor CLOSER = Threads.pool("staging-closer", 1);
 
   private final Path directory;
@@ -116,7 +113,7 @@ final class StagingDirectory implements AutoCloseable {
     }
   }
 
-  /** Works even if the directory was renamed. */
+  /** Empties the directory through its descriptor, which works even if it was renamed. */
   private static void removeFilesOf(HeldPath ours) {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(ours.path())) {
       for (Path file : files) {

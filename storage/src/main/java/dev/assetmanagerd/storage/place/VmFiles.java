@@ -22,8 +22,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * A VM's directory, opened to read its files. The VM's user may put links there, so everything is
- * held before it is checked. For one thread.
+ * A VM's directory, opened for reading its files. The VM's user could swap in links, so each file
+ * is opened first and then checked through its descriptor. Not thread-safe.
  */
 public final class VmFiles implements AutoCloseable {
   public static final int MAX_LISTED = 256;
@@ -33,7 +33,7 @@ public final class VmFiles implements AutoCloseable {
   private final Map<String, Path> staged;
   private final Map<String, VmFile> opened = new HashMap<>();
 
-  /** A directory as it will be when these files have their names. The caller keeps holding it. */
+  /** Views a directory as if the staged files were already in place. The caller keeps it open. */
   VmFiles(HeldPath directory, Map<String, Path> staged) {
     this.directory = directory;
     this.staged = staged;
@@ -54,8 +54,8 @@ public final class VmFiles implements AutoCloseable {
   }
 
   /**
-   * Differs for a directory that is made at the same path later. It includes the path, because a
-   * handle is unique only within its file system.
+   * Returns an id that changes if the directory is deleted and recreated. It includes the path,
+   * because a file handle is unique only within its file system.
    */
   public String identity() throws IOException {
     return handle()
@@ -63,7 +63,7 @@ public final class VmFiles implements AutoCloseable {
         + UUID.nameUUIDFromBytes(directory.path().toRealPath().toString().getBytes(UTF_8));
   }
 
-  /** The first part of the identity. */
+  /** Returns the directory's kernel file handle, which is the first part of {@link #identity()}. */
   public String handle() throws IOException {
     return identity(directory);
   }
@@ -73,7 +73,9 @@ public final class VmFiles implements AutoCloseable {
     return list(directory);
   }
 
-  /** Lists a subdirectory. Anything else has no entries, not even a link to a directory. */
+  /**
+   * Lists a subdirectory. Returns nothing for any other kind of entry, including a symbolic link.
+   */
   public List<String> namesIn(String name) throws IOException {
     try (HeldPath entry =
         HeldPath.ofAny(directory.path().resolve(name), directory.name().resolve(name))) {
@@ -94,7 +96,7 @@ public final class VmFiles implements AutoCloseable {
   }
 
   /**
-   * ext4 gives the number of a deleted inode to the next file. A handle also has its generation.
+   * Identifies a file by its kernel handle if possible, because ext4 reuses inode numbers at once.
    */
   static String identity(HeldPath file) throws IOException {
     // struct file_handle has a length, a type and up to 128 bytes.
@@ -118,7 +120,7 @@ public final class VmFiles implements AutoCloseable {
     directory.flush();
   }
 
-  /** Removes a name, and follows no link. */
+  /** Deletes an entry, without following symbolic links. */
   public void delete(String name) throws IOException {
     TargetNames.checkName(name);
     opened.remove(name);

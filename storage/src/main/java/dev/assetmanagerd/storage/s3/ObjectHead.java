@@ -33,14 +33,14 @@ record ObjectHead(
         isOfWhole(head));
   }
 
-  /** Listings have finer times than HEAD, so all are cut to whole seconds. */
+  /** Truncates a time to whole seconds, because listings are more precise than HEAD responses. */
   static Instant inSeconds(@Nullable Instant time) {
     return orElse(time, Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS);
   }
 
   /**
-   * Stores without checksum types say it with the ETag, which has a suffix after an upload in
-   * parts.
+   * Whether the checksum covers the whole object. If the store reports no checksum type, the ETag
+   * decides, because multipart uploads give it a suffix.
    */
   private static boolean isOfWhole(HeadObjectResponse head) {
     return head.checksumType() == null

@@ -16,7 +16,7 @@ import java.util.List;
  * Reads a file once, part by part, and digests each part and the whole file. If the digest of the
  * file is right, so are those of the parts.
  *
- * <p>For one thread.
+ * <p>Not thread-safe.
  */
 final class PartDigests {
   private static final int BUFFER_BYTES = 256 * 1024;

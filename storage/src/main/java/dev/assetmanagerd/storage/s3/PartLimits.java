@@ -7,7 +7,7 @@ record PartLimits(int maxParts, long minBytes, long maxBytes) {
   static final PartLimits S3 =
       new PartLimits(10_000, S3Options.MIN_PART_BYTES, S3Options.MAX_PART_BYTES);
 
-  /** Returns the allowed size of parts that is nearest to the wanted one. */
+  /** Returns the allowed part size that is closest to {@code wantedBytes}. */
   long partBytes(long objectBytes, long wantedBytes) throws BlobTooLargeException {
     if (objectBytes > maxParts * maxBytes) {
       throw new BlobTooLargeException(maxParts * maxBytes);

@@ -32,8 +32,8 @@ final class PartedUpload {
   private static final Logger log = LoggerFactory.getLogger(PartedUpload.class);
 
   /**
-   * Some servers copy the parts together before they answer, at least this many times faster than
-   * bytes are uploaded.
+   * Scales the timeout for completing an upload. Some servers concatenate the parts first, which is
+   * assumed to be this many times faster than uploading them.
    */
   private static final int COPY_SPEED = 100;
 
@@ -79,7 +79,7 @@ final class PartedUpload {
     }
   }
 
-  /** Takes a few bytes through all steps of an upload. This needs no room on a disk. */
+  /** Runs a complete multipart upload of a small buffer, without using the local disk. */
   void putOnePart(String key, byte[] content, boolean ifAbsent) throws IOException {
     String checksum =
         sha256
@@ -215,7 +215,10 @@ final class PartedUpload {
         calls.client().completeMultipartUpload(request.build()));
   }
 
-  /** Parts in flight share the bandwidth. */
+  /**
+   * Returns the size on which to base a part's timeout, given that concurrent parts share the
+   * bandwidth.
+   */
   private long partBytes(long size) {
     return size * calls.options().partsInFlight();
   }

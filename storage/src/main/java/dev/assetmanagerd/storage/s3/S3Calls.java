@@ -43,12 +43,12 @@ final class S3Calls {
     return options;
   }
 
-  /** Work with either kind of checksums. */
+  /** An operation that can run with either SHA-256 or MD5 checksums. */
   interface Work<T> {
     T with(S3Calls calls) throws IOException;
   }
 
-  /** Does some work. If the server refuses SHA-256 checksums, does it again with MD5. */
+  /** Runs an operation, and repeats it with MD5 if the server rejects SHA-256 checksums. */
   @CanIgnoreReturnValue
   <T> T adapting(Work<T> work) throws IOException {
     try {

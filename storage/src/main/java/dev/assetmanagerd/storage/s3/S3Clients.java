@@ -24,7 +24,7 @@ import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
 /** Creates the SDK's clients. */
 final class S3Clients {
-  /** Half of them for the largest cache that can be configured, half for everything else. */
+  /** Allows for the cache's highest configurable concurrency, and as many connections again. */
   private static final int MAX_CONNECTIONS = 512;
 
   private static final int MAX_WAITING_FOR_CONNECTION = 1024;
@@ -59,7 +59,7 @@ final class S3Clients {
         .connectionTimeout(options.timeout().dividedBy(3))
         .connectionAcquisitionTimeout(options.timeout().dividedBy(3))
 
-        // Each request has its own limit. A server is silent for as long as it copies.
+        // No read timeout: each request has its own, and a server sends nothing while it copies.
         .readTimeout(Duration.ZERO)
         .writeTimeout(options.timeout())
         .tcpKeepAlive(true)
@@ -117,7 +117,7 @@ final class S3Clients {
         && DAMAGED_ON_THE_WAY.contains(S3Errors.code(answer));
   }
 
-  /** Does not repeat a request whose bytes do not have the announced digest. */
+  /** Disables retries after checksum mismatches. */
   static void acceptDamage(SdkServiceClientConfiguration.Builder client) {
     client.overrideConfiguration(
         client.overrideConfiguration().toBuilder().retryStrategy(retries()).build());

@@ -19,7 +19,10 @@ import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 public record S3Encryption(String algorithm, String kmsKey) {
   public static final S3Encryption OF_BUCKET = new S3Encryption("", "");
 
-  /** A class of its own, because agents read these options without the SDK. */
+  /**
+   * Adds the encryption headers. A separate class, so that agents can use these options without the
+   * SDK.
+   */
   final class Interceptor implements ExecutionInterceptor {
     @Override
     public SdkRequest modifyRequest(Context.ModifyRequest context, ExecutionAttributes attributes) {
@@ -40,7 +43,7 @@ public record S3Encryption(String algorithm, String kmsKey) {
     }
   }
 
-  /** Signing a request for others runs no interceptors. */
+  /** Adds the encryption headers directly, because presigning does not run interceptors. */
   PutObjectRequest.Builder addTo(PutObjectRequest.Builder put) {
     return algorithm.isEmpty() ? put : put.serverSideEncryption(algorithm).ssekmsKeyId(key());
   }

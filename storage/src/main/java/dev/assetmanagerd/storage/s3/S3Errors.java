@@ -90,7 +90,10 @@ final class S3Errors {
             && answer.statusCode() != HttpURLConnection.HTTP_NOT_IMPLEMENTED);
   }
 
-  /** The answer to a HEAD request has no body, and so no code. */
+  /**
+   * Whether the server is throttling. A 503 without an error code counts, because HEAD responses
+   * have none.
+   */
   static boolean isSlowDown(Throwable failure) {
     return failure instanceof AwsServiceException answer
         && (answer.statusCode() == HTTP_TOO_MANY_REQUESTS

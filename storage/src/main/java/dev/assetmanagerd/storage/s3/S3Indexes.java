@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 
 /**
- * The indexes of a bucket.
+ * Keeps block indexes as objects in a bucket.
  *
  * @param prefix of their keys
  */

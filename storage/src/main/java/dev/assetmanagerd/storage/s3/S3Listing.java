@@ -44,7 +44,7 @@ final class S3Listing implements Iterator<S3Object> {
     return of(calls, prefix, after, MAX_PAGE);
   }
 
-  /** Lists the objects in pages of another size. */
+  /** Lists the objects with a custom page size. */
   static Stream<S3Object> of(S3Calls calls, String prefix, String after, int pageSize)
       throws IOException {
     ListObjectsV2Request.Builder request =

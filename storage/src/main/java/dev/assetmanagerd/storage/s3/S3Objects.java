@@ -27,7 +27,7 @@ import software.amazon.awssdk.services.s3.model.HeadBucketResponse;
 import software.amazon.awssdk.services.s3.model.HeadObjectRequest;
 
 /**
- * Requests without a body: look at an object, check, copy or delete it, ask for the time.
+ * Simple S3 requests: inspect, verify, copy or delete an object, and read the server's time.
  * Thread-safe; blocks for I/O.
  */
 final class S3Objects {
@@ -40,8 +40,8 @@ final class S3Objects {
   }
 
   /**
-   * Looks at an object. If there is none, this also checks the bucket, because the response does
-   * not tell which of the two is missing.
+   * Reads an object's metadata. If there is none, this also checks the bucket, because the response
+   * does not tell which of the two is missing.
    */
   Optional<ObjectHead> head(String key) throws IOException {
     Optional<ObjectHead> head = headInBucket(key);

@@ -14,7 +14,7 @@ record S3Resources(
     S3Presigner presigner,
     AwsCredentialsProvider credentials)
     implements AutoCloseable {
-  /** Creates them without contacting the server. */
+  /** Creates the clients without contacting the server. */
   static S3Resources open(S3Options options) {
     AwsCredentialsProvider credentials = S3Clients.credentials(options.credentials());
     SdkAsyncHttpClient http = S3Clients.http(options);

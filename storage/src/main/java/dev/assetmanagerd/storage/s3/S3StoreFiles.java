@@ -11,7 +11,7 @@ import software.amazon.awssdk.core.async.AsyncRequestBody;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
-/** The own files of a store in a bucket. */
+/** Implements {@link StoreFiles} for a store in a bucket. */
 record S3StoreFiles(S3Calls calls, S3Objects objects, S3Keys keys) implements StoreFiles {
   @Override
   public void put(String name, byte[] content) throws IOException {

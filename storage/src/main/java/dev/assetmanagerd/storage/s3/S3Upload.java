@@ -35,13 +35,7 @@ final class S3Upload {
 
   private static final int MAX_ROUNDS = 3;
 
-  /**
-   * What to upload.
-   *
-   * @param file complete
-   * @param digest of it
-   * @param sizeBytes of it
-   */
+  /** A complete local file to upload, with its digest and size. */
   record Source(Path file, Sha256 digest, long sizeBytes) {}
 
   /**
@@ -187,7 +181,7 @@ final class S3Upload {
             .isPresent();
   }
 
-  /** Returns whether the store knows of no difference. */
+  /** Whether the object exists, and its reported size and digest do not contradict the source. */
   private static boolean isWhole(Optional<ObjectHead> head, Source source) {
     return head.filter(found -> found.mayBe(source.digest(), source.sizeBytes())).isPresent();
   }

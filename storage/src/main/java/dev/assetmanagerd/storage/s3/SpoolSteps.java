@@ -11,8 +11,9 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 
 /**
- * Runs the file system calls of uploads in the spool directory. That is in the cache's directory,
- * so people may delete it, and its failures are not the bucket's.
+ * Runs an upload's file system calls in the local spool directory. Recreates the directory if it
+ * was deleted with the cache, and reports errors as failures of the local disk rather than the
+ * bucket.
  */
 record SpoolSteps(Path directory) implements IoSteps {
   @Override

@@ -25,7 +25,10 @@ final class SpooledParts {
     this.options = options;
   }
 
-  /** Returns them once; none if the blob was not spooled, or needs larger parts. */
+  /**
+   * Removes and returns a blob's part checksums; empty if unknown, or if the blob needs larger
+   * parts.
+   */
   synchronized List<byte[]> take(S3Upload.Source source) throws IOException {
     List<byte[]> parts = byBlob.remove(source.digest());
     return parts != null

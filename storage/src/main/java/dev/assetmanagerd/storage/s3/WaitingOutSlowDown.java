@@ -50,7 +50,10 @@ record WaitingOutSlowDown(RetryStrategy standard, BackoffStrategy pauses) implem
     return standard.maxAttempts();
   }
 
-  /** The SDK would add its defaults with {@link #toBuilder}, and so drop this class. */
+  /**
+   * Returns false, or the SDK would rebuild the strategy with {@link #toBuilder} and drop this
+   * wrapper.
+   */
   @Override
   public boolean useClientDefaults() {
     return false;

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies all files of a cache. A damaged file is set aside. If something needs it, it is fetched
- * again at once, otherwise with the next request. For one thread.
+ * Verifies all files of a cache. A damaged file is quarantined. If something needs it, it is
+ * fetched again at once, otherwise with the next request. Not thread-safe.
  */
 public final class CacheScrub {
   private static final Logger log = LoggerFactory.getLogger(CacheScrub.class);

@@ -7,8 +7,8 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Limits how fast a node scrubs, cache and store together. After each read, the reader waits until
- * the time for its bytes is over. Idle time is not made up for. Thread-safe.
+ * Limits a node's combined read rate for scrubbing the cache and the store. Readers sleep after
+ * each read, and idle time earns no credit for later bursts. Thread-safe.
  *
  * <p>Closing it ends all current and later waits with a {@link CancellationException}.
  */
@@ -26,7 +26,7 @@ public final class ScrubRate implements LongConsumer, AutoCloseable {
   private final Waiter waiter;
   private final CountDownLatch closed;
 
-  /** When the time of all bytes read so far is over. */
+  /** The earliest time at which the next read may start. */
   private long freeAtNanos;
 
   ScrubRate(long bytesPerSecond, LongSupplier nanoClock, CountDownLatch closed, Waiter waiter) {
@@ -55,7 +55,7 @@ public final class ScrubRate implements LongConsumer, AutoCloseable {
   }
 
   /**
-   * Waits until the time for these bytes is over.
+   * Sleeps long enough to keep a read of {@code bytes} within the rate limit.
    *
    * @throws CancellationException if the rate is closed, or the thread is interrupted
    */

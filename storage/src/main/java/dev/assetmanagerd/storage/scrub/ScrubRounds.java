@@ -10,9 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs rounds on a thread of its own. Each begins one interval after the start of the previous one,
- * or when that ends, if it takes longer. The first one waits a little, because a node is busy when
- * it starts. Thread-safe.
+ * Runs periodic scrubs ("rounds") on a thread of its own. Each begins one interval after the start
+ * of the previous one, or when that ends, if it takes longer. The first one waits a little, because
+ * a node is busy when it starts. Thread-safe.
  */
 public final class ScrubRounds implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ScrubRounds.class);

@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * Chooses the digest at which a round begins: where an even scrub over the whole interval would be
- * now. So no progress must be stored. After a restart, or on another node, scrubbing continues
+ * now. So no progress needs to be stored. After a restart, or on another node, scrubbing continues
  * close to where it was, and reaches all blobs in time even if it is often interrupted.
  */
 public final class ScrubStart {
@@ -13,7 +13,7 @@ public final class ScrubStart {
   private ScrubStart() {}
 
   /**
-   * Returns the first four hexadecimal digits of that digest.
+   * Returns the first four hexadecimal digits of the digest at which to start.
    *
    * @param nowMillis wall time
    * @param interval from the start of a round to the next

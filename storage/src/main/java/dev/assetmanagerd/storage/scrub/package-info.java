@@ -2,8 +2,11 @@
  * Reads stored blobs again in the background, at a limited rate, to find damage before somebody
  * needs them.
  *
- * <p>This package must not know assets or the cluster. Whoever scrubs a store provides the blobs,
- * and decides what happens to damaged ones.
+ * <p>Start with {@code CacheScrub}, which {@code ScrubRounds} runs on the {@code scrub-cache}
+ * thread.
+ *
+ * <p>This package must not depend on assets or the cluster. Whoever scrubs a store provides the
+ * blobs, and decides what happens to damaged ones.
  */
 @NullMarked
 package dev.assetmanagerd.storage.scrub;

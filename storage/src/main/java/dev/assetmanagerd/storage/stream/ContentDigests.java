@@ -5,8 +5,9 @@ import dev.assetmanagerd.storage.file.SparseCrc;
 import java.io.IOException;
 
 /**
- * The ways to verify a local file whose SHA-256 is unknown, as one word. Without a prefix, it is a
- * {@link SparseDigest}. This is stored format.
+ * Encodes the digests that verify a local file whose SHA-256 is unknown. A prefix names the
+ * algorithm; no prefix means a {@link SparseDigest}. The strings are stored, so the format must not
+ * change.
  */
 public final class ContentDigests {
   private static final String TREE = "tree:";
@@ -18,7 +19,9 @@ public final class ContentDigests {
     return TREE + treeDigest;
   }
 
-  /** Only for a file that never leaves this host. */
+  /**
+   * Encodes a CRC. It does not detect tampering, so use it only for files that stay on this host.
+   */
   public static String ofCrc(int sparseCrc) {
     return CRC + Integer.toHexString(sparseCrc);
   }

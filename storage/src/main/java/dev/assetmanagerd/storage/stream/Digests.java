@@ -14,21 +14,24 @@ import org.jspecify.annotations.Nullable;
  * hexadecimal.
  */
 public final class Digests implements ByteSink {
-  /** A few bytes of a request can stand for many zeros, so these get at most half of the cores. */
+  /**
+   * Limits the hashing of zeros to half of the cores, because a tiny request can describe many
+   * zeros.
+   */
   private static final Semaphore ZERO_TURNS =
       new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
 
   private static final long TURN_BYTES = 8 << 20;
 
-  /** With many small calls, the JVM soon compiles the loop that uses the CPU's instructions. */
+  /** Hashing in small pieces makes the JIT switch to the CPU's SHA instructions sooner. */
   private static final int UPDATE_BYTES = 8 << 10;
 
   private final @Nullable MessageDigest sha256;
   private final @Nullable SparseDigest sparse;
 
-  /** A digest that was not computed is empty. */
+  /** The digests of a stream. One that was not computed is an empty string. */
   public record Result(String sha256, String sparse) {
-    /** Whether these are the bytes of a blob. The SHA-256 decides if it was computed. */
+    /** Whether the content has the expected SHA-256 or, if that was not computed, sparse digest. */
     public boolean matches(String checksum, String sparseDigest) {
       return sha256.isEmpty() ? sparse.equals(sparseDigest) : sha256.equals(checksum);
     }
@@ -47,12 +50,12 @@ public final class Digests implements ByteSink {
     return new Digests(false, true);
   }
 
-  /** Computes all digests that a blob of this size has. */
+  /** Computes the SHA-256, and also the sparse digest if the blob is large enough to have one. */
   public static Digests all(long sizeBytes) {
     return new Digests(true, sizeBytes >= SparseDigest.MIN_BLOB_BYTES);
   }
 
-  /** Computes the sparse digest of a blob if that is known, and else its SHA-256. */
+  /** Computes the sparse digest if an expected value is given, and otherwise the SHA-256. */
   public static Digests toVerify(String sparseDigest) {
     return new Digests(sparseDigest.isEmpty(), !sparseDigest.isEmpty());
   }
@@ -91,7 +94,10 @@ public final class Digests implements ByteSink {
     }
   }
 
-  /** Passes zeros to a digest that cannot skip them, in turns with all others. */
+  /**
+   * Feeds zeros to a digest that cannot skip them, sharing a limited number of cores with other
+   * callers.
+   */
   public static void hashZeros(long count, ByteSink digest) throws IOException {
     ByteSink plain = bytes -> digest.write(bytes);
     for (long left = count; left > 0; left -= TURN_BYTES) {
@@ -104,7 +110,7 @@ public final class Digests implements ByteSink {
     }
   }
 
-  /** Call it once. */
+  /** Returns the digests. Call it only once. */
   public Result finish() throws IOException {
     return new Result(
         sha256 == null ? "" : HexFormat.of().formatHex(sha256.digest()),

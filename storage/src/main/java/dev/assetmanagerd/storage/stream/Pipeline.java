@@ -17,17 +17,14 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes a stream to several stages, such as a digest and a file, which work side by side. So the
- * stream is as fast as the slowest of them. The caller waits if that is 2 to 7 MiB behind. An idle
- * pipeline holds no thread, and a failed one stays failed.
+ * Feeds a stream to several stages in parallel, such as a digest and a file. The caller blocks when
+ * the slowest stage falls 2 to 7 MiB behind. An idle pipeline uses no thread, and a failed one
+ * stays failed.
  */
 public final class Pipeline implements ByteSink {
   private static final int OWN_BUFFERS = 4;
 
-  /**
-   * All pipelines share these. With more buffers, the threads of one stream wait less for each
-   * other.
-   */
+  /** Extra buffers that all pipelines share, so that a stream's stages wait less for each other. */
   private static final int SPARE_BUFFERS = 10;
 
   private static final Semaphore SPARES = new Semaphore(SPARE_BUFFERS);
@@ -37,7 +34,7 @@ public final class Pipeline implements ByteSink {
   /** If the disk accepts no data for this long, the stream fails instead of hanging. */
   private static final Duration STALL_TIMEOUT = Duration.ofMinutes(2);
 
-  /** Fewer zeros are not worth a task for each stage. */
+  /** Shorter runs of zeros are buffered as data, which is cheaper than a task for each stage. */
   private static final int MIN_ZERO_BYTES = 32 << 10;
 
   private final Executor executor;
@@ -46,7 +43,10 @@ public final class Pipeline implements ByteSink {
   private final Queue<CompletableFuture<?>> running = new ArrayDeque<>();
   private @Nullable ByteBuffer current;
 
-  /** Whether the last piece counts as a spare, which leaves room for the next. */
+  /**
+   * Whether the last buffer was borrowed from the shared spares, so that the next one need not
+   * wait.
+   */
   private boolean borrowed;
 
   /**
@@ -82,7 +82,10 @@ public final class Pipeline implements ByteSink {
     }
   }
 
-  /** Waits until all stages have taken everything. More may follow. */
+  /**
+   * Waits until all stages have processed everything written so far. Writing may continue
+   * afterwards.
+   */
   public void drain() throws IOException {
     if (current != null) {
       handOver(0);
@@ -131,7 +134,10 @@ public final class Pipeline implements ByteSink {
     }
   }
 
-  /** Also collects the pieces that are done, to report a failure early. */
+  /**
+   * Waits until at most {@code pieces} buffers are in progress. Also checks finished ones, to fail
+   * early.
+   */
   private void awaitAtMost(int pieces) throws IOException {
     while (running.size() > pieces || (!running.isEmpty() && running.element().isDone())) {
       Await.result(

@@ -31,11 +31,11 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>A block has 4 KiB and a segment 1 MiB; the last ones may be short. Numbers have 64 bits and
- * are big-endian. The lowest bit of the first byte stands for the first block. This is stored
- * format.
+ * are big-endian. The lowest bit of the first byte stands for the first block. The digests are
+ * stored, so the algorithm must not change.
  */
 public final class SparseDigest extends BlockSink {
-  /** Smaller blobs have none, because their SHA-256 is as quick. */
+  /** Smaller blobs have no sparse digest, because computing their SHA-256 is just as fast. */
   public static final long MIN_BLOB_BYTES = 4 << 20;
 
   public static final int SEGMENT_BYTES = 1 << 20;
@@ -47,7 +47,7 @@ public final class SparseDigest extends BlockSink {
   private final MessageDigest whole = Digests.newSha256();
   private final BitSet present = new BitSet(SEGMENT_BLOCKS);
 
-  /** What a part will add to the whole. Null if this is the whole. */
+  /** Collects the segment hashes of a part for {@link #append}; null when hashing a whole blob. */
   private final @Nullable ByteArrayOutputStream ofPart;
 
   private long nextBlock;
@@ -58,7 +58,9 @@ public final class SparseDigest extends BlockSink {
     ofPart = null;
   }
 
-  /** Begins a part, for {@link #append}. The offset is that of a segment. */
+  /**
+   * Starts the digest of one part, for {@link #append}. The offset must be at a segment boundary.
+   */
   public SparseDigest(long offset) {
     ofPart = new ByteArrayOutputStream();
     nextBlock = offset / BLOCK_BYTES;
@@ -121,7 +123,7 @@ public final class SparseDigest extends BlockSink {
     }
   }
 
-  /** Takes the next part instead of its bytes. */
+  /** Adds the next part of the blob, which was hashed separately. */
   public void append(SparseDigest part) throws IOException {
     part.endBlock();
     part.endSegment();

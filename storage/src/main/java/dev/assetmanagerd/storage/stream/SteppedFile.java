@@ -16,9 +16,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /**
- * A file that is written once, without blocks of zeros. Each call into the file system is a step of
- * its own, see {@link IoSteps}. For one thread at a time, except that any thread may delete the
- * file.
+ * Writes a file sequentially, leaving holes for blocks of zeros. Each call into the file system is
+ * a step of its own, see {@link IoSteps}. For one thread at a time, except that any thread may
+ * delete the file.
  */
 public final class SteppedFile implements ByteSink {
   private final Path path;
@@ -57,7 +57,6 @@ public final class SteppedFile implements ByteSink {
         SteppedFile::delete);
   }
 
-  /** Returns the path of the file. */
   public Path path() {
     return path;
   }

@@ -19,17 +19,17 @@ import java.util.HexFormat;
  * </pre>
  *
  * <p>A short last page is padded with zeros. Sizes, numbers and bits are as in {@link
- * SparseDigest}. This is stored format.
+ * SparseDigest}. The digests are stored, so the algorithm must not change.
  */
 public final class TreeDigest extends BlockSink {
   private static final int PAGE_BYTES = SparseFiles.BLOCK_BYTES;
   private static final int PAGES = SparseDigest.SEGMENT_BYTES / PAGE_BYTES;
 
-  /** The top of the tree. */
+  /** Combines the segment hashes into the final digest. */
   public static final class Root {
     private final MessageDigest digest = Digests.newSha256();
 
-    /** Takes the segments with data in ascending order. */
+    /** Adds the hash of a segment that has data. Segments must be added in ascending order. */
     public void add(long number, ByteBuffer hash) {
       digest.update(ByteBuffer.allocate(Long.BYTES).putLong(0, number));
       digest.update(hash);
