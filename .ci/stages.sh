@@ -54,12 +54,13 @@ stage_lint() {
   shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
     docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release
-  flake8 --max-line-length 120 docs/examples deploy/ansible/roles deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
+  flake8 --max-line-length 120 docs/examples proto/openapi deploy/ansible/{roles,plugins} deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
   gofmt -d cluster-tests/pull/{probe,self-check} docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
   CGO_ENABLED=0 go vet cluster-tests/pull/self-check/main.go
   cluster-tests/console/check
   proto/generate-reference --check
+  proto/generate-openapi --check
   deploy/site/build
   # Maven would not compile again what other stages have built.
   copy_sources "$work/lint"

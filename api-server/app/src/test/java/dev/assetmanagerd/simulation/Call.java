@@ -1,32 +1,27 @@
 package dev.assetmanagerd.simulation;
 
-import java.util.List;
-import java.util.Optional;
-import dev.assetmanagerd.model.WarningReason;
-import dev.assetmanagerd.api.v1.Warning;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import dev.assetmanagerd.model.ErrorInfos;
-import dev.assetmanagerd.client.ErrorReason;
-import com.google.common.base.Enums;
-import com.google.rpc.ErrorInfo;
-import java.util.stream.Stream;
-import java.util.Map;
-import java.util.Set;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Enums;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import com.google.rpc.ErrorInfo;
 import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.CallOptions;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -35,25 +30,39 @@ import io.grpc.Status.Code;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /** A request with its idempotency key. Sending it again is a retry or a replay. */
 record Call<Q extends Message, S extends Message>(
     Script script, Callee callee, MethodDescriptor<Q, S> method, Q request, String key) {
 
   /** Each of these codes has many causes, so it does not tell a program what to do. */
-  private static final Set<Code> NEED_REASON = Set.of(Code.FAILED_PRECONDITION, Code.NOT_FOUND, Code.ALREADY_EXISTS, Code.ABORTED, Code.RESOURCE_EXHAUSTED, Code.DATA_LOSS);
+  private static final Set<Code> NEED_REASON =
+      Set.of(
+          Code.FAILED_PRECONDITION,
+          Code.NOT_FOUND,
+          Code.ALREADY_EXISTS,
+          Code.ABORTED,
+          Code.RESOURCE_EXHAUSTED,
+          Code.DATA_LOSS);
 
   /** The message is null after an error. */
   record Answer<S>(Status status, ErrorInfo error, S message) {
     /** Returns the values that come with the reason. */
     @CanIgnoreReturnValue
     Map<String, String> rejected(String why, ErrorReason... anyOf) {
- assertThat(isOk() ? "accepted" : error.getReason()).as(why).isIn(Stream.of(anyOf).map(ErrorReason::name).toList());
+      assertThat(isOk() ? "accepted" : error.getReason())
+          .as(why)
+          .isIn(Stream.of(anyOf).map(ErrorReason::name).toList());
       return error.getMetadataMap();
     }
 
@@ -79,7 +88,10 @@ record Call<Q extends Message, S extends Message>(
 
   /** Returns the values of the warning with this reason. */
   static Optional<Map<String, String>> warning(List<Warning> warnings, WarningReason reason) {
-    return warnings.stream().filter(warning -> warning.getReason().equals(reason.name())).map(Warning::getMetadataMap).findFirst();
+    return warnings.stream()
+        .filter(warning -> warning.getReason().equals(reason.name()))
+        .map(Warning::getMetadataMap)
+        .findFirst();
   }
 
   /** The same request, as a server sees it once it has forgotten the idempotency key. */
@@ -135,17 +147,26 @@ record Call<Q extends Message, S extends Message>(
     } catch (ExecutionException e) {
       Status status = Status.fromThrowable(e);
       ErrorInfo error = ErrorInfos.of(status.asRuntimeException(Status.trailersFromThrowable(e)));
- log("%s %s %s: %s".formatted(status.getCode(), error.getReason(), error.getMetadataMap(), status.getDescription()));
+      log(
+          "%s %s %s: %s"
+              .formatted(
+                  status.getCode(),
+                  error.getReason(),
+                  error.getMetadataMap(),
+                  status.getDescription()));
       assertThat(status.getCode()).as("errors are typed").isNotIn(Code.INTERNAL, Code.UNKNOWN);
       if (isAboutVms() && NEED_REASON.contains(status.getCode())) {
- assertThat(Enums.getIfPresent(ErrorReason.class, error.getReason()).or(ErrorReason.OTHER)).as("the reason of %s", status).isNotEqualTo(ErrorReason.OTHER);
+        assertThat(Enums.getIfPresent(ErrorReason.class, error.getReason()).or(ErrorReason.OTHER))
+            .as("the reason of %s", status)
+            .isNotEqualTo(ErrorReason.OTHER);
       }
       return new Answer<>(status, error, null);
     }
   }
 
   private boolean isAboutVms() {
-    return VmServiceGrpc.SERVICE_NAME.equals(method.getServiceName()) || request instanceof PrepareAssetsRequest;
+    return VmServiceGrpc.SERVICE_NAME.equals(method.getServiceName())
+        || request instanceof PrepareAssetsRequest;
   }
 
   /** Retries as the manual tells programs to. */

@@ -1,16 +1,14 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
 import static dev.assetmanagerd.client.ErrorReason.SAVE_DISCARDED;
 import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
-import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
 import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
-import java.util.Optional;
-import dev.assetmanagerd.model.WarningReason;
-import dev.assetmanagerd.api.v1.Warning;
-import com.google.common.collect.Iterables;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.VmSettings;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -31,7 +29,7 @@ record CallerSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("resume from pending saves", this::resumePending),
         new Step("release without saving", this::giveUp),
         new Step("overwrite all files right after the answer", this::overwriteFiles),
-new Step("resume in the same directory", this::reuseDirectory),
+        new Step("resume in the same directory", this::reuseDirectory),
         new Step("change the settings", this::changeSettings),
         new Step("add a disk", this::addDisk),
         new Step("link a disk", this::linkDisk),
@@ -48,7 +46,8 @@ new Step("resume in the same directory", this::reuseDirectory),
     var save = calls.save(from, vm.pause().setRelease(true));
     SaveVmResponse response = save.ok();
     vm.saved(save, response, vm.guest().now());
-    if (Call.warning(response.getWarningDetailsList(), WarningReason.RELEASE_UNANNOUNCED).isPresent()) {
+    if (Call.warning(response.getWarningDetailsList(), WarningReason.RELEASE_UNANNOUNCED)
+        .isPresent()) {
       vm.settle();
     }
     var prepare = calls.prepare(vm.otherThan(from));
@@ -60,7 +59,9 @@ new Step("resume in the same directory", this::reuseDirectory),
     host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
     vm.save(vm.pause());
     vm.stop();
-    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
+    calls
+        .prepare(vm.otherThan(host))
+        .doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
     vm.start(host);
   }
 
@@ -80,7 +81,9 @@ new Step("resume in the same directory", this::reuseDirectory),
     SaveVmRequest.Builder request = vm.pause();
     Pages later = Pages.of(Guest.PAGES, script::page);
     vm.save(request);
-    for (String file : Iterables.concat(guest.now().disks(), List.of(request.getFiles(0).getSource(), Moment.STATE))) {
+    for (String file :
+        Iterables.concat(
+            guest.now().disks(), List.of(request.getFiles(0).getSource(), Moment.STATE))) {
       later.writeOnto(guest.directory.resolve(file));
     }
     vm.release();
@@ -169,7 +172,10 @@ new Step("resume in the same directory", this::reuseDirectory),
         .hasSize(1);
     for (int i = 0; i < prepares.size(); i++) {
       if (answers.get(i).join().isOk()) {
-        vm.started(prepares.get(i), answers.get(i).join().ok()); } else { answers.get(i).join().rejected("another prepare has won", VM_OWNED); }
+        vm.started(prepares.get(i), answers.get(i).join().ok());
+      } else {
+        answers.get(i).join().rejected("another prepare has won", VM_OWNED);
+      }
     }
     vm.release(); // so that the rest of the round does not depend on the winner
   }
@@ -190,7 +196,10 @@ new Step("resume in the same directory", this::reuseDirectory),
     var answer = call.sendConcurrently();
     vm.release();
     if (answer.join().isOk()) {
-      vm.saved(call, answer.join().ok(), guest.now()); } else { answer.join().rejected("the release has won", NOT_OWNER); }
+      vm.saved(call, answer.join().ok(), guest.now());
+    } else {
+      answer.join().rejected("the release has won", NOT_OWNER);
+    }
     vm.running();
   }
 

@@ -4,7 +4,6 @@ import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.grpc.Status.Code;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -51,7 +50,9 @@ final class ErasureOracle {
     requested.stream().filter(site.store::hasErasureOf).forEach(confirmed::add);
     for (String vm : confirmed) {
       VmCalls calls = new VmCalls(site.script, vm);
-      calls.undelete(site.node).rejected("erasure: the VM neither exists nor can be undeleted", VM_NOT_FOUND);
+      calls
+          .undelete(site.node)
+          .rejected("erasure: the VM neither exists nor can be undeleted", VM_NOT_FOUND);
       assertThat(site.store.hasErasureOf(vm)).as("erasure: the store records " + vm).isTrue();
       Script.awaitAsserted(
           () -> {

@@ -1,7 +1,8 @@
 package dev.assetmanagerd.simulation;
 
-import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
 import static dev.assetmanagerd.client.ErrorReason.SNAPSHOT_INCONSISTENT;
+import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
+
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -25,7 +26,7 @@ record FaultSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("cut the power before a save arrives", this::cutPowerBeforeSave),
         new Step("cut the power after a save", this::cutPowerAfterSave),
         new Step("cut the power in a reused directory", this::cutPowerAfterReuse),
-new Step("work without the cluster", this::workOffline),
+        new Step("work without the cluster", this::workOffline),
         new Step("deliver old messages of the agents again", this::repeatMessages));
   }
 
@@ -76,9 +77,9 @@ new Step("work without the cluster", this::workOffline),
   /** The caller lets the guest continue, so the abandoned call must not release the VM. */
   private void abandonSave() throws IOException {
     Guest guest = vm.running();
-    calls.save(guest.host, vm.pause().setRelease(true)).abandonAt(
-        guest.host,
-        FailPoint.PUBLISH_AFTER_COPY);
+    calls
+        .save(guest.host, vm.pause().setRelease(true))
+        .abandonAt(guest.host, FailPoint.PUBLISH_AFTER_COPY);
     vm.save(vm.pause());
   }
 
@@ -89,8 +90,6 @@ new Step("work without the cluster", this::workOffline),
     call.abandonAt(host, FailPoint.PREPARE_AFTER_PLACE);
     vm.started(call, call.ok());
   }
-
-  
 
   private void cutPowerAfterPrepare() throws Exception {
     vm.stop();
@@ -136,7 +135,9 @@ new Step("work without the cluster", this::workOffline),
     Guest guest = vm.running();
     guest.host.stallUploads(FailPoint.PUBLISH_AFTER_PLAN);
     vm.stop();
-    guest = vm.start(guest.host, PrepareVmRequest.newBuilder().setTargetPath(guest.directory.toString()));
+    guest =
+        vm.start(
+            guest.host, PrepareVmRequest.newBuilder().setTargetPath(guest.directory.toString()));
     if (script.oneIn(2)) {
       vm.save(vm.pause());
     } else {
@@ -162,7 +163,9 @@ new Step("work without the cluster", this::workOffline),
       host.kill();
       host.start(/* connected= */ false);
     }
-    calls.prepare(vm.otherThan(host)).doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
+    calls
+        .prepare(vm.otherThan(host))
+        .doesNotSucceed("rule 2: another host has the last save", VM_OWNED);
     vm.start(host);
     vm.save(vm.pause().setRelease(script.oneIn(2)));
     host.reconnect();

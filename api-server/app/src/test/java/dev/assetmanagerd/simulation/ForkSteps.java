@@ -1,7 +1,6 @@
 package dev.assetmanagerd.simulation;
 
 import static dev.assetmanagerd.model.WarningReason.OWNER_UNREACHABLE;
-import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -9,7 +8,6 @@ import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 
 /** A fork that is made at a node has the last accepted save, or says which one it has instead. */
@@ -55,7 +53,10 @@ record ForkSteps(Script script, VmLife vm) {
   }
 
   private void check(VmResponse created) throws IOException {
-    String source = Call.warning(created.getWarningDetailsList(), OWNER_UNREACHABLE).map(values -> values.get("save_id")).orElse(vm.oracle.lastId());
+    String source =
+        Call.warning(created.getWarningDetailsList(), OWNER_UNREACHABLE)
+            .map(values -> values.get("save_id"))
+            .orElse(vm.oracle.lastId());
     fork().verify(vm.anyHost(), created.getVm().getHead().getId(), vm.oracle.content(source));
     fork().delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
   }

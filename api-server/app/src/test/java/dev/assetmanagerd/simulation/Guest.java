@@ -1,10 +1,9 @@
 package dev.assetmanagerd.simulation;
 
-import java.util.stream.IntStream;
-import com.google.protobuf.ByteString;
 import static dev.assetmanagerd.simulation.Moment.MEMORY;
 import static dev.assetmanagerd.simulation.Moment.STATE;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,13 +13,14 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** One run of a VM under a VMM that writes files as Firecracker does. It knows its true content. */
 final class Guest {
   static final String FULL_FILE = "memory.new";
   static final String DIFF_FILE = "memory.diff";
   static final int PAGES = 8;
- private static final int UNUSED_AT_BOOT = 2;
+  private static final int UNUSED_AT_BOOT = 2;
 
   final SimulatedHost host;
   final Path directory;
@@ -40,14 +40,22 @@ final class Guest {
     this(script, host, directory, token, start, PAGES);
   }
 
-  /** @param memoryPages applies if the guest boots */
-  Guest(Script script, SimulatedHost host, Path directory, String token, Moment start, int memoryPages) {
+  /**
+   * @param memoryPages applies if the guest boots
+   */
+  Guest(
+      Script script,
+      SimulatedHost host,
+      Path directory,
+      String token,
+      Moment start,
+      int memoryPages) {
     this.script = script;
     this.host = host;
     this.directory = directory;
     this.token = token;
     this.flushed = new HashMap<>(start.files());
-    
+
     this.now = start;
     if (!start.resumes()) {
       Map<Integer, ByteString> used = Pages.of(memoryPages - UNUSED_AT_BOOT, script::page).data();
@@ -55,8 +63,6 @@ final class Guest {
       dirty.addAll(used.keySet());
     }
   }
-
-  
 
   Moment now() {
     return now;

@@ -1,9 +1,10 @@
 package dev.assetmanagerd.simulation;
 
+import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
 import static dev.assetmanagerd.client.ErrorReason.SAVE_BLOCKED;
 import static dev.assetmanagerd.client.ErrorReason.STORE_NOT_OWNED;
-import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
 import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
+
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.simulation.Script.Step;
@@ -118,7 +119,15 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
     site.node.set("LOCAL_STORAGE_PATH", site.root.resolve(site.newName("typo")).toString());
     site.startNode();
     for (SiteVm vm : site.vms) {
-      site.hosts.forEach(host -> vm.calls.await(host).doesNotSucceed("this cluster has no VMs", VM_NOT_FOUND, SAVE_BLOCKED, OWNERSHIP_UNCONFIRMED));
+      site.hosts.forEach(
+          host ->
+              vm.calls
+                  .await(host)
+                  .doesNotSucceed(
+                      "this cluster has no VMs",
+                      VM_NOT_FOUND,
+                      SAVE_BLOCKED,
+                      OWNERSHIP_UNCONFIRMED));
     }
     site.node.close();
     site.node.set("DATA_DIR", site.node.data().toString());

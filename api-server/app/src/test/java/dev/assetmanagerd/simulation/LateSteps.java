@@ -1,7 +1,5 @@
 package dev.assetmanagerd.simulation;
 
-import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
-import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
 import static dev.assetmanagerd.client.ErrorReason.VM_REPLACED;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -33,11 +31,15 @@ record LateSteps(Script script, VmLife vm, VmCalls calls) {
       old.host.kill();
       old.host.start();
     }
-    assertThat(save.muchLater().ok().getSaveId()).as("the repetition reports the save").isEqualTo(id);
+    assertThat(save.muchLater().ok().getSaveId())
+        .as("the repetition reports the save")
+        .isEqualTo(id);
 
     vm.running();
     vm.settle();
-    assertThat(calls.await(old.host, old.token).ok().getWarningsList()).as("the run has ended in the ordinary way").isEmpty();
+    assertThat(calls.await(old.host, old.token).ok().getWarningsList())
+        .as("the run has ended in the ordinary way")
+        .isEmpty();
     assertThat(save.muchLater().ok().getSaveId()).as("even during the next run").isEqualTo(id);
     vm.settle();
   }
@@ -48,16 +50,21 @@ record LateSteps(Script script, VmLife vm, VmCalls calls) {
     String uid = other.calls.get(vm.node).ok().getVm().getUid();
     Callee at = script.oneIn(2) ? vm.node : vm.anyHost();
     var update = other.calls.update(at, UpdateVmRequest.newBuilder().setUid(uid).setKeep(3));
-    var restore = other.calls.restore(at, RestoreVmRequest.newBuilder().setUid(uid).setCheckpoint(other.oracle.lastId()));
+    var restore =
+        other.calls.restore(
+            at, RestoreVmRequest.newBuilder().setUid(uid).setCheckpoint(other.oracle.lastId()));
     var delete = other.calls.delete(at, DeleteVmRequest.newBuilder().setUid(uid).setForce(true));
     List<Call<?, ?>> changes = List.of(update, restore, delete);
     changes.forEach(Call::ok);
 
     other.create();
     for (Call<?, ?> call : List.of(create, delete)) {
-      assertThat(((VmResponse) call.ok()).getVm().getUid()).as("a replay describes the original VM").isEqualTo(uid);
+      assertThat(((VmResponse) call.ok()).getVm().getUid())
+          .as("a replay describes the original VM")
+          .isEqualTo(uid);
     }
-    changes.forEach(call -> call.muchLater().rejected("rule 4: the name has a new VM", VM_REPLACED));
+    changes.forEach(
+        call -> call.muchLater().rejected("rule 4: the name has a new VM", VM_REPLACED));
     other.settle();
   }
 }

@@ -12,17 +12,15 @@ import dev.assetmanagerd.vm.v1.Vm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Takes one VM under a quota through many weeks of saves, each with an outage, a move and a restore.
- * {@code -Dsimulation.saves=3000} makes that more than a year.
+ * Takes one VM under a quota through many weeks of saves, each with an outage, a move and a
+ * restore. {@code -Dsimulation.saves=3000} makes that more than a year.
  */
 @Tag("slow")
 @ExtendWith(TinyFilesAreLarge.class)
@@ -37,10 +35,10 @@ class LongLifeTest {
   private static final long QUOTA = VM_BYTES * 7 / 2;
 
   /** Two reserves for a full disk, and a log that is compacted after each MiB. */
- private static final long AGENT_BASE_BYTES = 4 << 20;
+  private static final long AGENT_BASE_BYTES = 4 << 20;
 
- private static final long OUTCOME_BYTES = 12 << 10;
- private static final int REMEMBERED_OUTCOMES = 2048;
+  private static final long OUTCOME_BYTES = 12 << 10;
+  private static final int REMEMBERED_OUTCOMES = 2048;
 
   private VmLife vm;
   private int saves;
@@ -78,7 +76,8 @@ class LongLifeTest {
     }
     vm.end();
     vm.calls.delete(vm.node, DeleteVmRequest.newBuilder()).ok();
-    Script.awaitAsserted(() -> assertThat(cachedFiles()).as("the caches after the deletion").isSubsetOf(ofImage));
+    Script.awaitAsserted(
+        () -> assertThat(cachedFiles()).as("the caches after the deletion").isSubsetOf(ofImage));
   }
 
   /** One host makes most saves, so that it reaches the limit of what it remembers. */
@@ -100,15 +99,20 @@ class LongLifeTest {
     leave();
 
     String id = vm.script.anyOf(vm.oracle.retained());
-    Vm restored = vm.calls.restore(vm.node, RestoreVmRequest.newBuilder().setCheckpoint(id).setNoUndo(true)).ok().getVm();
+    Vm restored =
+        vm.calls
+            .restore(vm.node, RestoreVmRequest.newBuilder().setCheckpoint(id).setNoUndo(true))
+            .ok()
+            .getVm();
     vm.oracle.accepted(restored.getHead().getId(), vm.oracle.content(id), false);
     vm.hosts.forEach(host -> host.advanceClock(Duration.ofDays(7)));
   }
 
   private void save() throws IOException {
     Guest guest = vm.guest();
- if (vm.script.oneIn(8)) {
- guest.write(Moment.ROOT); }
+    if (vm.script.oneIn(8)) {
+      guest.write(Moment.ROOT);
+    }
     guest.touchMemory(vm.script.below(MEMORY_PAGES), CHANGED_PAGES);
     vm.save(saving(vm.script.oneIn(10) ? guest.snapshot() : guest.smallestSnapshot()));
     saves++;
@@ -134,12 +138,19 @@ class LongLifeTest {
     long agent = mostOnOneHost("agent");
     assertThat(store).as("the store").isLessThan(QUOTA + VM_BYTES);
     assertThat(cache).as("a cache, with packs and expanded files").isLessThan(3 * QUOTA);
-    assertThat(agent).as("AGENT_DIR").isLessThan(AGENT_BASE_BYTES + OUTCOME_BYTES * Math.min(saves, REMEMBERED_OUTCOMES));
-    System.out.printf("After %d saves: %d ms per save, store %d KiB, cache %d KiB, AGENT_DIR %d KiB%n", saves, millisPerSave, store >> 10, cache >> 10, agent >> 10);
+    assertThat(agent)
+        .as("AGENT_DIR")
+        .isLessThan(AGENT_BASE_BYTES + OUTCOME_BYTES * Math.min(saves, REMEMBERED_OUTCOMES));
+    System.out.printf(
+        "After %d saves: %d ms per save, store %d KiB, cache %d KiB, AGENT_DIR %d KiB%n",
+        saves, millisPerSave, store >> 10, cache >> 10, agent >> 10);
   }
 
   private long mostOnOneHost(String directory) {
-    return vm.hosts.stream().mapToLong(host -> bytes(host.root.resolve(directory))).max().orElseThrow();
+    return vm.hosts.stream()
+        .mapToLong(host -> bytes(host.root.resolve(directory)))
+        .max()
+        .orElseThrow();
   }
 
   private static long bytes(Path directory) {
@@ -147,6 +158,9 @@ class LongLifeTest {
   }
 
   private List<Path> cachedFiles() {
-    return vm.hosts.stream().flatMap(host -> Trees.files(host.root.resolve("cache")).stream()).filter(file -> !file.endsWith("cache/index")).toList();
+    return vm.hosts.stream()
+        .flatMap(host -> Trees.files(host.root.resolve("cache")).stream())
+        .filter(file -> !file.endsWith("cache/index"))
+        .toList();
   }
 }

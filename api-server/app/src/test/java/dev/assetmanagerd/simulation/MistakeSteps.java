@@ -1,17 +1,17 @@
 package dev.assetmanagerd.simulation;
 
-import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
-import static dev.assetmanagerd.client.ErrorReason.HOST_UNFIT;
-import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
-import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
-import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
-import static dev.assetmanagerd.client.ErrorReason.FILE_INCOMPLETE;
 import static dev.assetmanagerd.client.ErrorReason.DIFF_UNUSABLE;
+import static dev.assetmanagerd.client.ErrorReason.FILE_INCOMPLETE;
+import static dev.assetmanagerd.client.ErrorReason.HOST_UNFIT;
+import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
+import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
 import static dev.assetmanagerd.client.ErrorReason.SNAPSHOT_INCONSISTENT;
-import static org.assertj.core.api.Assertions.assertThat;
-import dev.assetmanagerd.process.FailPoint;
+import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
+import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
 import static dev.assetmanagerd.simulation.VmCalls.saving;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.simulation.Script.Step;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
@@ -29,9 +29,10 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("alternate between one full file and one diff file", this::reuseDiffFile),
         new Step("save a diff as a full snapshot, then skip it", this::skipDiff),
         new Step("skip the first diff after a boot", this::skipFirstDiff),
- new Step("save a diff as a full snapshot after a save of the disks", this::saveDiffAfterDisks),
- new Step("save old memory after a save of the disks", this::saveOldMemoryAfterDisks),
- new Step("prepare a VM that runs", this::prepareTwice),
+        new Step(
+            "save a diff as a full snapshot after a save of the disks", this::saveDiffAfterDisks),
+        new Step("save old memory after a save of the disks", this::saveOldMemoryAfterDisks),
+        new Step("prepare a VM that runs", this::prepareTwice),
         new Step("act for an earlier run", this::useEarlierRun),
         new Step("prepare on a host that does not fit", this::useUnfitHost),
         new Step("clone the owner's host", this::cloneHost));
@@ -50,7 +51,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
     SaveVmRequest.Builder request = vm.pause();
     vm.save(request);
     guest.write(Moment.ROOT);
-    calls.save(guest.host, request).rejected("rule 3: the memory is that of the last save", SNAPSHOT_INCONSISTENT);
+    calls
+        .save(guest.host, request)
+        .rejected("rule 3: the memory is that of the last save", SNAPSHOT_INCONSISTENT);
     guest.mayDiff = false;
   }
 
@@ -67,7 +70,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
     guest.touchMemory(0);
     vm.save(saving(guest.snapshot()));
     guest.touchMemory(2);
-    calls.save(guest.host, saving(guest.diffOntoLastFile())).rejected("the diff has a stale page", DIFF_UNUSABLE);
+    calls
+        .save(guest.host, saving(guest.diffOntoLastFile()))
+        .rejected("the diff has a stale page", DIFF_UNUSABLE);
   }
 
   private void skipDiff() throws IOException {
@@ -77,7 +82,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
     }
     vm.save(vm.pause());
     guest.touchMemory(0);
-    calls.save(guest.host, saving(guest.diffWithoutFlag())).rejected("the memory is mostly holes", FILE_INCOMPLETE);
+    calls
+        .save(guest.host, saving(guest.diffWithoutFlag()))
+        .rejected("the memory is mostly holes", FILE_INCOMPLETE);
     guest.touchMemory(1);
     calls
         .save(guest.host, saving(guest.diffIntoNewFile()))
@@ -98,7 +105,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
       first.rejected("rule 3: a disk is newer than the memory", SNAPSHOT_INCONSISTENT);
     }
     guest.work();
-    calls.save(guest.host, saving(guest.diffWithoutFlag())).rejected("the diff lacks the pages of the failed one", DIFF_UNUSABLE);
+    calls
+        .save(guest.host, saving(guest.diffWithoutFlag()))
+        .rejected("the diff lacks the pages of the failed one", DIFF_UNUSABLE);
   }
 
   private void saveDiffAfterDisks() throws IOException {
@@ -108,7 +117,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
       return;
     }
     saveOnlyDisks(guest);
-    calls.save(guest.host, saving(guest.diffWithoutFlag())).rejected("the diff lacks the pages of the earlier snapshot", DIFF_UNUSABLE);
+    calls
+        .save(guest.host, saving(guest.diffWithoutFlag()))
+        .rejected("the diff lacks the pages of the earlier snapshot", DIFF_UNUSABLE);
   }
 
   private void saveOldMemoryAfterDisks() throws IOException {
@@ -119,7 +130,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
         vm.save(old);
       }
       saveOnlyDisks(guest);
-      calls.save(guest.host, old).rejected("rule 3: a saved disk is newer than the memory", SNAPSHOT_INCONSISTENT);
+      calls
+          .save(guest.host, old)
+          .rejected("rule 3: a saved disk is newer than the memory", SNAPSHOT_INCONSISTENT);
     }
   }
 
@@ -132,7 +145,8 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
   private void prepareTwice() throws IOException {
     Guest owner = vm.running();
     for (SimulatedHost host : vm.hosts) {
-      assertThat(calls.prepare(host).rejected("rule 1: the VM has an owner", VM_OWNED)).containsEntry("owner_host", owner.host.id());
+      assertThat(calls.prepare(host).rejected("rule 1: the VM has an owner", VM_OWNED))
+          .containsEntry("owner_host", owner.host.id());
     }
   }
 
@@ -145,7 +159,9 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
         .rejected("rule 1: only the owner saves", NOT_OWNER);
     calls
         .save(earlier.host, vm.pause().setOwnershipToken(earlier.token))
-        .rejected("the token is that of an earlier run", earlier.host.equals(vm.guest().host) ? STALE_TOKEN : NOT_OWNER);
+        .rejected(
+            "the token is that of an earlier run",
+            earlier.host.equals(vm.guest().host) ? STALE_TOKEN : NOT_OWNER);
     calls
         .release(earlier.host, ReleaseVmRequest.newBuilder().setOwnershipToken(earlier.token))
         .send();
@@ -175,7 +191,8 @@ record MistakeSteps(Script script, VmLife vm, VmCalls calls) {
       // Both share one file system here, but a real clone would not see the owner's directory.
       Path hidden = Files.move(guest.directory, guest.directory.resolveSibling("hidden"));
       clone.start();
-      calls.prepare(clone).rejected("rule 1: a clone is not the owner", OWNERSHIP_UNCONFIRMED); calls.release(clone).rejected("rule 1: a clone is not the owner", OWNERSHIP_UNCONFIRMED);
+      calls.prepare(clone).rejected("rule 1: a clone is not the owner", OWNERSHIP_UNCONFIRMED);
+      calls.release(clone).rejected("rule 1: a clone is not the owner", OWNERSHIP_UNCONFIRMED);
       Files.move(hidden, guest.directory);
     }
     guest.host.start();

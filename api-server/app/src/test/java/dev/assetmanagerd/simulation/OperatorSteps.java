@@ -1,9 +1,8 @@
 package dev.assetmanagerd.simulation;
 
-import static dev.assetmanagerd.client.ErrorReason.QUOTA_EXCEEDED;
 import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
-import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
 import static dev.assetmanagerd.client.ErrorReason.SAVE_LOST;
+import static dev.assetmanagerd.client.ErrorReason.STALE_TOKEN;
 import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
 import static dev.assetmanagerd.simulation.VmCalls.byForce;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,12 +16,10 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.simulation.Script.Step;
-import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
-import dev.assetmanagerd.vm.v1.Vm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,8 +32,7 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
         new Step("change the image", this::changeImage),
         new Step("grow a disk", this::grow),
         new Step("restore an earlier save", this::restore),
-        
-new Step("delete and undelete", this::undelete),
+        new Step("delete and undelete", this::undelete),
         new Step("replace the VM with a published one", this::publish),
         new Step("evict an idle owner", this::evictIdleOwner),
         new Step("evict a partitioned owner", this::evictPartitionedOwner),
@@ -87,7 +83,7 @@ new Step("delete and undelete", this::undelete),
     vm.oracle.newHead(vm.send(calls.restore(vm.node, id)).getVm(), vm.oracle.content(id));
   }
 
-    private void delete() throws IOException {
+  private void delete() throws IOException {
     vm.free();
     vm.send(calls.delete(vm.node, DeleteVmRequest.newBuilder()));
     calls.prepare(vm.anyHost()).rejected("rule 4: the VM is deleted", VM_NOT_FOUND);
@@ -185,7 +181,11 @@ new Step("delete and undelete", this::undelete),
             : byForce().setDirectory(old.directory.toString());
     assertThat(evict(request)).isEmpty();
     vm.running();
-    calls.release(vm.node, request).rejected("the release names an earlier run", request.getDirectory().isEmpty() ? STALE_TOKEN : NOT_OWNER);
+    calls
+        .release(vm.node, request)
+        .rejected(
+            "the release names an earlier run",
+            request.getDirectory().isEmpty() ? STALE_TOKEN : NOT_OWNER);
     vm.save(vm.pause());
   }
 

@@ -1,11 +1,10 @@
 package dev.assetmanagerd.simulation;
 
-import com.google.common.primitives.Bytes;
-import com.google.common.hash.Hashing;
-import com.google.common.base.Strings;
-import java.util.Optional;
 import com.google.common.base.Stopwatch;
+import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
+import com.google.common.hash.Hashing;
+import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.base.Threads;
 import java.time.Duration;
@@ -13,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
 import java.util.SplittableRandom;
@@ -33,10 +33,11 @@ final class Script {
   static final Duration PATIENCE = Duration.ofSeconds(Long.getLong("simulation.patience", 90));
 
   /** CI derives it from the commit, so that each run explores other histories. */
-  static final Optional<Long> CI_SEED = Optional.ofNullable(Strings.emptyToNull(System.getenv("CI_SEED"))).map(Long::valueOf);
+  static final Optional<Long> CI_SEED =
+      Optional.ofNullable(Strings.emptyToNull(System.getenv("CI_SEED"))).map(Long::valueOf);
 
   private static final long FIRST_SEED = Long.getLong("simulation.seed", CI_SEED.orElse(1L));
-private static final int ROUNDS_AT_ONCE = 4;
+  private static final int ROUNDS_AT_ONCE = 4;
 
   interface Action {
     void run() throws Exception;
@@ -60,7 +61,7 @@ private static final int ROUNDS_AT_ONCE = 4;
 
   /** Plays several rounds at once, because each spends much of its time waiting for retries. */
   static void playRounds(int defaultRounds, Round round) throws Exception {
-    
+
     int rounds = Integer.getInteger("simulation.rounds", defaultRounds);
     ExecutorService threads = Threads.pool("round-%d", ROUNDS_AT_ONCE);
     try {
@@ -94,7 +95,12 @@ private static final int ROUNDS_AT_ONCE = 4;
       return "";
     } catch (Exception | AssertionError e) {
       String failure =
-          "%nRepeat with %s=%d and -Dsimulation.rounds=1%n%s%nFAILED: %s".formatted(CI_SEED.isPresent() ? "CI_SEED" : "-Dsimulation.seed", seed, String.join("\n", lines), Throwables.getStackTraceAsString(e));
+          "%nRepeat with %s=%d and -Dsimulation.rounds=1%n%s%nFAILED: %s"
+              .formatted(
+                  CI_SEED.isPresent() ? "CI_SEED" : "-Dsimulation.seed",
+                  seed,
+                  String.join("\n", lines),
+                  Throwables.getStackTraceAsString(e));
       System.out.println(failure); // at once, because the other rounds may take long
       return failure;
     }
@@ -127,7 +133,9 @@ private static final int ROUNDS_AT_ONCE = 4;
     return choices.get(below(choices.size()));
   }
 
-  /** Ends with its own CRC32C, as ext4's metadata does, so a CRC cannot tell any two pages apart. */
+  /**
+   * Ends with its own CRC32C, as ext4's metadata does, so a CRC cannot tell any two pages apart.
+   */
   ByteString page() {
     byte[] bytes = new byte[Pages.BYTES - Integer.BYTES];
     random.nextBytes(bytes);

@@ -1,10 +1,5 @@
 package dev.assetmanagerd.simulation;
 
-import java.util.concurrent.atomic.AtomicReference;
-import java.time.ZoneOffset;
-import java.time.Duration;
-import java.time.Instant;
-import java.time.InstantSource;
 import dev.assetmanagerd.agent.HostAgent;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.CallInterceptor;
@@ -36,6 +31,10 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -45,6 +44,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** A VM host with the real agent on real files. Only its network and its power are simulated. */
 final class SimulatedHost implements Callee, AutoCloseable {
@@ -63,7 +63,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
   private final Closing process = new Closing();
   private final Closing leftovers = new Closing();
   private final AtomicReference<Duration> skipped = new AtomicReference<>(Duration.ZERO);
- private ThreadGroup threads;
+  private ThreadGroup threads;
   private HostAgent agent;
   private volatile ManagedChannel channel;
   private int boots;
@@ -148,7 +148,8 @@ final class SimulatedHost implements Callee, AutoCloseable {
     AgentConfig config = AgentConfig.read(environment);
     Files.createDirectories(config.settings().directory());
     List<Path> roots = config.common().prepareRoots();
-    Clock clock = ((InstantSource) () -> Instant.now().plus(skipped.get())).withZone(ZoneOffset.UTC);
+    Clock clock =
+        ((InstantSource) () -> Instant.now().plus(skipped.get())).withZone(ZoneOffset.UTC);
     Link network = link;
     HostAgent assembled =
         new HostAgent(

@@ -1,23 +1,21 @@
 package dev.assetmanagerd.simulation;
 
 import static dev.assetmanagerd.client.ErrorReason.ASSET_UNUSABLE;
-import static dev.assetmanagerd.client.ErrorReason.SAVE_BLOCKED;
-import static dev.assetmanagerd.client.ErrorReason.SAVE_LOST;
-import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
-import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
 import static dev.assetmanagerd.client.ErrorReason.CLAIM_REJECTED;
-import static dev.assetmanagerd.client.ErrorReason.STORE_NOT_OWNED;
-import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
+import static dev.assetmanagerd.client.ErrorReason.NOT_OWNER;
+import static dev.assetmanagerd.client.ErrorReason.OWNERSHIP_UNCONFIRMED;
+import static dev.assetmanagerd.client.ErrorReason.SAVE_BLOCKED;
 import static dev.assetmanagerd.client.ErrorReason.SAVE_DAMAGED;
+import static dev.assetmanagerd.client.ErrorReason.SAVE_LOST;
+import static dev.assetmanagerd.client.ErrorReason.STORE_NOT_OWNED;
 import static dev.assetmanagerd.client.ErrorReason.VM_DIVERGED;
+import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
 import static dev.assetmanagerd.client.ErrorReason.VM_OWNED;
-import java.util.Optional;
-import dev.assetmanagerd.model.WarningReason;
-import dev.assetmanagerd.api.v1.Warning;
-import dev.assetmanagerd.model.VmText;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
@@ -158,14 +156,32 @@ final class SiteVm {
       var call = calls.prepare(host);
       var answer = call.end(call.begin(BRIEFLY));
       if (!answer.isOk()) {
- if (!answer.isRetryable()) { answer.rejected("the recovery is incomplete", STORE_NOT_OWNED, VM_NOT_FOUND, VM_OWNED, VM_DIVERGED, SAVE_DAMAGED, ASSET_UNUSABLE, SAVE_LOST, SAVE_BLOCKED, OWNERSHIP_UNCONFIRMED); }
- return;
+        if (!answer.isRetryable()) {
+          answer.rejected(
+              "the recovery is incomplete",
+              STORE_NOT_OWNED,
+              VM_NOT_FOUND,
+              VM_OWNED,
+              VM_DIVERGED,
+              SAVE_DAMAGED,
+              ASSET_UNUSABLE,
+              SAVE_LOST,
+              SAVE_BLOCKED,
+              OWNERSHIP_UNCONFIRMED);
+        }
+        return;
       }
       started(host, call.request(), answer.ok());
     }
     boolean owned = isOwner(listed(node).getVm());
     var saved = tryToSave();
- if (!saved.isOk()) { saved.rejected("the host has lost the VM", CLAIM_REJECTED, NOT_OWNER, OWNERSHIP_UNCONFIRMED, VM_NOT_FOUND);
+    if (!saved.isOk()) {
+      saved.rejected(
+          "the host has lost the VM",
+          CLAIM_REJECTED,
+          NOT_OWNER,
+          OWNERSHIP_UNCONFIRMED,
+          VM_NOT_FOUND);
       assertThat(owned && isOwner(listed(node).getVm()))
           .as("the owner's save is rejected")
           .isFalse();
@@ -177,9 +193,11 @@ final class SiteVm {
   /** Empty if the cluster does not know the VM, or has yet to recover. */
   private VmResponse listed(SimulatedNode node) {
     var found = calls.get(node).send();
-    if (found.isOk()) { return found.ok(); }
- found.rejected("the VM is unknown", VM_NOT_FOUND, STORE_NOT_OWNED);
- return VmResponse.getDefaultInstance();
+    if (found.isOk()) {
+      return found.ok();
+    }
+    found.rejected("the VM is unknown", VM_NOT_FOUND, STORE_NOT_OWNED);
+    return VmResponse.getDefaultInstance();
   }
 
   private boolean isOwner(Vm vm) {
@@ -255,14 +273,14 @@ final class SiteVm {
     }
     if (runs() && isOwner(listed(node).getVm())) {
       boolean lacksLastSave = !listed(node).getVm().getHead().getId().equals(lastSave);
- for (SimulatedHost host : hosts) {
-   var answer = calls.prepare(host).send();
-   if (lacksLastSave && host.equals(guest.host)) {
-     answer.rejected("guarantee 3: the last save is pending or lost", VM_OWNED, SAVE_LOST);
-   } else {
-     answer.rejected("guarantee 3: the owner keeps its VM", VM_OWNED);
-   }
- }
+      for (SimulatedHost host : hosts) {
+        var answer = calls.prepare(host).send();
+        if (lacksLastSave && host.equals(guest.host)) {
+          answer.rejected("guarantee 3: the last save is pending or lost", VM_OWNED, SAVE_LOST);
+        } else {
+          answer.rejected("guarantee 3: the owner keeps its VM", VM_OWNED);
+        }
+      }
       saveDurably();
     } else {
       evict(hosts, pending);
@@ -288,12 +306,17 @@ final class SiteVm {
     return true;
   }
 
-  /** Returns false if the VM is damaged or has diverged, so that the operator must choose a save. */
+  /**
+   * Returns false if the VM is damaged or has diverged, so that the operator must choose a save.
+   */
   private boolean resumeHead(VmResponse vm, SimulatedHost host) throws IOException {
     Save head = vm.getVm().getHead();
     var call = calls.prepare(host);
     if (vm.getWarningsCount() > 0) {
-      assertThat(vm.getWarningDetailsList()).as("the warnings after a complete recovery").extracting(Warning::getReason).containsExactly(WarningReason.VM_DIVERGED.name());
+      assertThat(vm.getWarningDetailsList())
+          .as("the warnings after a complete recovery")
+          .extracting(Warning::getReason)
+          .containsExactly(WarningReason.VM_DIVERGED.name());
       call.rejected("guarantee 2: nobody has chosen between the histories", VM_DIVERGED);
       return false;
     }
@@ -301,9 +324,11 @@ final class SiteVm {
     var answer = call.send();
     if (head.getDamaged() && !answer.isOk()) {
       answer.rejected("no host has repaired the head meanwhile", SAVE_DAMAGED);
- return false;
+      return false;
     }
-    assertThat(answer.ok().getSaveId()).as("guarantee 2: the head is resumed").isEqualTo(head.getId());
+    assertThat(answer.ok().getSaveId())
+        .as("guarantee 2: the head is resumed")
+        .isEqualTo(head.getId());
     if (unconfirmed.containsKey(head.getId())) {
       oracle.chosen(head.getId(), vm.getVm());
     }

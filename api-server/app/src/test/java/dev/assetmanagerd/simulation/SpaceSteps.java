@@ -15,7 +15,7 @@ record SpaceSteps(Script script, VmLife vm) {
     return List.of(
         new Step("keep saving under a quota", this::saveUnderQuota),
         new Step("fill a quota, then raise it", this::fillQuota),
-new Step("keep saving during a long outage", this::saveDuringOutage));
+        new Step("keep saving during a long outage", this::saveDuringOutage));
   }
 
   private VmLife savedOnce(String suffix, int memoryPages) throws Exception {
@@ -43,9 +43,9 @@ new Step("keep saving during a long outage", this::saveDuringOutage));
   }
 
   private void fillQuota() throws Exception {
- VmLife full = vm.neighbour("full", Guest.PAGES);
+    VmLife full = vm.neighbour("full", Guest.PAGES);
     Guest guest = full.running();
-    
+
     full.calls.setQuota(vm.node, 1).ok();
     var call = full.calls.save(guest.host, full.pause());
     boolean offline = script.oneIn(2);
@@ -63,12 +63,12 @@ new Step("keep saving during a long outage", this::saveDuringOutage));
     }
     full.calls.setQuota(vm.node, 1L << 40).ok();
     full.checkProgress();
- full.release();
+    full.release();
   }
 
-private void saveDuringOutage() throws Exception {
+  private void saveDuringOutage() throws Exception {
     int saves = 8;
- int pages = 64;
+    int pages = 64;
     vm.settle();
     VmLife large = savedOnce("outage", saves * pages);
     SimulatedHost host = large.guest().host;
@@ -81,7 +81,9 @@ private void saveDuringOutage() throws Exception {
     }
     long grown = Trees.usedBytes(pending) - before;
     script.log("the pending saves have grown by " + grown + " bytes");
-    assertThat(grown).as("progress: pending saves take at most three times their changes").isLessThanOrEqualTo(3L * saves * pages * Pages.BYTES);
+    assertThat(grown)
+        .as("progress: pending saves take at most three times their changes")
+        .isLessThanOrEqualTo(3L * saves * pages * Pages.BYTES);
     if (script.oneIn(2)) {
       host.kill();
       host.start(/* connected= */ false);

@@ -1,17 +1,17 @@
 package dev.assetmanagerd.simulation;
 
-import java.nio.charset.StandardCharsets;
-import java.util.Scanner;
 import com.google.common.collect.Streams;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.File;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Scanner;
 
 /** Lists and copies directory trees, which may change meanwhile. */
 final class Trees {
@@ -28,7 +28,10 @@ final class Trees {
   /** The space that a tree takes, without holes and second hard links. */
   static long usedBytes(Path root) throws IOException {
     // Files that vanish meanwhile cause complaints, but the sum is still printed.
-    Process du = new ProcessBuilder("du", "-sk", root.toString()).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+    Process du =
+        new ProcessBuilder("du", "-sk", root.toString())
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
     try (Scanner output = new Scanner(du.getInputStream(), StandardCharsets.UTF_8)) {
       return output.nextLong() << 10;
     }

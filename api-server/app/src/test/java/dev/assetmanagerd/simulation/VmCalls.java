@@ -1,13 +1,13 @@
 package dev.assetmanagerd.simulation;
 
-import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
-import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
+import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
@@ -29,7 +29,7 @@ import java.util.List;
 
 /** Builds the calls of VmService for one VM. */
 record VmCalls(Script script, String name) {
- private static final String TENANT = "tenant";
+  private static final String TENANT = "tenant";
 
   Call<CreateVmRequest, VmResponse> create(Callee at, CreateVmRequest.Builder request) {
     return Call.of(
@@ -100,11 +100,7 @@ record VmCalls(Script script, String name) {
   }
 
   Call<RestoreVmRequest, VmResponse> restore(Callee at, RestoreVmRequest.Builder request) {
-    return Call.of(
-        script,
-        at,
-        VmServiceGrpc.getRestoreVmMethod(),
-        request.setName(name).build());
+    return Call.of(script, at, VmServiceGrpc.getRestoreVmMethod(), request.setName(name).build());
   }
 
   Call<DeleteVmRequest, VmResponse> delete(Callee at, DeleteVmRequest.Builder request) {

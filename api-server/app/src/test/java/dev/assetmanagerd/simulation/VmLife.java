@@ -1,12 +1,12 @@
 package dev.assetmanagerd.simulation;
 
-import static org.assertj.core.api.Assertions.assertThatCode;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import static dev.assetmanagerd.simulation.VmCalls.saving;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.setup.Closing;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
@@ -35,7 +35,7 @@ final class VmLife implements AutoCloseable {
   private final Path directory;
   private final Closing parts = new Closing();
   private final int memoryPages;
- private int images;
+  private int images;
 
   /** The current run, or else the last one. */
   private Guest guest;
@@ -59,18 +59,27 @@ final class VmLife implements AutoCloseable {
 
   void startHosts() throws Exception {
     hosts.add(parts.add(newHost("a")));
-    hosts.add(parts.add(new SimulatedHost(script, Script.CI_SEED.isPresent() ? mountXfs() : directory, "b", node)));
+    hosts.add(
+        parts.add(
+            new SimulatedHost(
+                script, Script.CI_SEED.isPresent() ? mountXfs() : directory, "b", node)));
     for (SimulatedHost host : hosts) {
-      host.start(); }
+      host.start();
+    }
   }
 
   /** Saves and resumes take other paths with reflinks. Needs root. */
   private Path mountXfs() throws Exception {
-    ScratchFileSystem xfs = ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs" + script.seed)));
-    var unused = parts.<AutoCloseable>add(() -> Script.awaitAsserted(() -> {
-      System.gc(); // closes the files that killed agents have left open
-      assertThatCode(xfs::close).doesNotThrowAnyException();
-    }));
+    ScratchFileSystem xfs =
+        ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs" + script.seed)));
+    var unused =
+        parts.<AutoCloseable>add(
+            () ->
+                Script.awaitAsserted(
+                    () -> {
+                      System.gc(); // closes the files that killed agents have left open
+                      assertThatCode(xfs::close).doesNotThrowAnyException();
+                    }));
     return xfs.directory();
   }
 
@@ -95,8 +104,12 @@ final class VmLife implements AutoCloseable {
   }
 
   /** A larger VM gets no empty disk, which would distort the space that its steps measure. */
- Image newImage() throws Exception {
-    return Image.upload(script, node, calls.name() + "-image" + ++images, memoryPages == Guest.PAGES && script.oneIn(5));
+  Image newImage() throws Exception {
+    return Image.upload(
+        script,
+        node,
+        calls.name() + "-image" + ++images,
+        memoryPages == Guest.PAGES && script.oneIn(5));
   }
 
   void create() throws Exception {
@@ -158,7 +171,8 @@ final class VmLife implements AutoCloseable {
             (SimulatedHost) call.callee(),
             Path.of(call.request().getTargetPath()),
             response.getOwnershipToken(),
-            oracle.prepared(call.request(), response), memoryPages);
+            oracle.prepared(call.request(), response),
+            memoryPages);
     running = true;
     unsettled = true;
     return guest;

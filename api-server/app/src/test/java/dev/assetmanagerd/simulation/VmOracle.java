@@ -22,7 +22,7 @@ import java.util.Set;
 final class VmOracle {
   static final int DEFAULT_KEEP = 2;
 
- private final int keep;
+  private final int keep;
   private final Map<String, Moment> contents = new HashMap<>();
   private final Set<String> checkpoints = new HashSet<>();
 
@@ -105,8 +105,7 @@ final class VmOracle {
   /** The saves that rule 6 protects, once all are durable. */
   List<String> retained() {
     List<String> newest = history.subList(Math.max(0, history.size() - keep), history.size());
-    return history.stream().filter(id -> checkpoints.contains(id) || newest.contains(id))
-        .toList();
+    return history.stream().filter(id -> checkpoints.contains(id) || newest.contains(id)).toList();
   }
 
   void listed(Vm vm) {

@@ -41,17 +41,16 @@ class VmSimulationTest {
     steps.addAll(new OperatorSteps(script, vm, vm.calls).all());
 
     steps.addAll(new SpaceSteps(script, vm).all());
- steps.addAll(new LateSteps(script, vm, vm.calls).all());
-steps.addAll(new ForkSteps(script, vm).all());
+    steps.addAll(new LateSteps(script, vm, vm.calls).all());
+    steps.addAll(new ForkSteps(script, vm).all());
 
- steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
+    steps.removeIf(step -> !step.name().matches(System.getProperty("simulation.steps", ".*")));
 
-    
-Step progress = new Step("check progress", vm::checkProgress);
- vm.startHosts();
- script.play(new Step("create the VM", vm::create));
+    Step progress = new Step("check progress", vm::checkProgress);
+    vm.startHosts();
+    script.play(new Step("create the VM", vm::create));
     for (Step step : script.shuffled(steps)) {
- faults.disturb();
+      faults.disturb();
       if (script.oneIn(4)) {
         script.play(new Step("save", () -> vm.save(vm.pause().setRelease(script.oneIn(3)))));
       }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.client.ErrorReason;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.base.Await;

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.client.ErrorReason;
 import com.google.common.base.Stopwatch;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.Threads;

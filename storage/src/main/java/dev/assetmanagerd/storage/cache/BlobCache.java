@@ -120,8 +120,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       return checked(hit.get(), wanted.sizeBytes());
     }
     CacheEntry fetched = flights.fetch(wanted, timeout, givenUp);
-    if (!fetched.satisfies(
-        wanted.sparseDigest())) { // verified by a digest we do not trust
+    if (!fetched.satisfies(wanted.sparseDigest())) { // verified by a digest we do not trust
       contents.release(fetched);
       return hold(wanted, timeout, givenUp);
     }

@@ -170,8 +170,7 @@ final class Download {
       }
       failures.add(source, e);
       if (isLast && !readTwice) {
-        readTwice =
-            true; // retry once, in case the network corrupted the data
+        readTwice = true; // retry once, in case the network corrupted the data
         return Next.SAME_SOURCE;
       }
     } catch (IOException e) {
