@@ -24,7 +24,6 @@
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
       <artifactId>assetmanagerd-proto</artifactId>
-      <scope>test</scope>
     </dependency>
   </dependencies>
 
