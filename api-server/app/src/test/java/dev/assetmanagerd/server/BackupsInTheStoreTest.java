@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.recovery.StoredBackup;
+import dev.assetmanagerd.setup.Backups;
 import dev.assetmanagerd.setup.BlobStores;
 import dev.assetmanagerd.setup.OpenedStore;
+import java.io.InputStream;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -110,6 +112,7 @@ class BackupsInTheStoreTest extends DrillFixture {
   void backupsFollowAMove() throws Exception {
     Path target = nothing();
     moveNextTo(target);
+    String outdated = StoredBackup.SCHEME + Iterables.getLast(settledBackups());
 
     node.run("store", "move");
 
@@ -117,6 +120,17 @@ class BackupsInTheStoreTest extends DrillFixture {
         () ->
             assertThat(target.resolve(StoredBackup.DIRECTORY))
                 .isDirectoryContaining("glob:**.tar.gz"));
+    // The node's own options still name the old store.
+    assertThatThrownBy(() -> Backups.open(node.config(), StoredBackup.NEWEST))
+        .hasMessageContaining("has moved to " + target);
+    try (InputStream named = Backups.open(node.config(), outdated)) {
+      assertThat(named).isNotEmpty();
+    }
+
+    stopNode();
+    DurableFiles.deleteRecursively(live(REGISTRY));
+    startNode();
+    soon(() -> assertThat(node.run("cluster", "status", "-o", "json")).contains("store://newest"));
   }
 
   /** Waits for a check that began after this call. */

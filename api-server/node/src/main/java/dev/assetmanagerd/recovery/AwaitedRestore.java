@@ -10,6 +10,7 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.storage.blob.StoreFiles;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
@@ -50,14 +51,18 @@ public final class AwaitedRestore implements ServerInterceptor {
   private void update(RegistryAccess registry, StoreOwnership ownership) {
     try {
       if (advice.isEmpty() && onForeignStore.getAsBoolean()) {
-        Optional<StoredBackup> backup = StoredBackup.newest(ownership.markers().files());
+        StoreFiles files = ownership.markers().files();
+        // After a move, restoring the newest backup tells the operator which store has it.
+        boolean moved = StoredBackup.continuedIn(files).isPresent();
+        Optional<String> backup =
+            StoredBackup.newest(files).map(last -> moved ? StoredBackup.NEWEST : last.url());
         // Earlier releases wrote no such backups, and let a cluster serve images without a
         // recovery.
         if (backup.isPresent() || registry.<Boolean>readLocal(AwaitedRestore::isEmpty)) {
           advice =
               Optional.of(
                   "this cluster is new, but its store holds the data of another. If that cluster is lost, stop all nodes, empty their DATA_DIR, and run \"assetmanagerd backup restore "
-                      + backup.map(StoredBackup::url).orElse("FILE")
+                      + backup.orElse("FILE")
                       + "\" on each. To continue with only its VMs, run \"assetmanagerd vm recover\" against a node");
         }
       }

@@ -44,6 +44,13 @@ public record StoredBackup(int generation, long number, Instant madeAt, Fingerpr
     return Streams.findLast(list(files).stream());
   }
 
+  /** If the cluster has left a store, names the one that has its later backups. */
+  public static Optional<String> continuedIn(StoreFiles files) throws IOException {
+    Markers markers = Markers.read(files);
+    List<String> pointers = markers.startingWith(Markers.MOVED);
+    return pointers.isEmpty() ? Optional.empty() : Optional.of(markers.subject(pointers.get(0)));
+  }
+
   private static Optional<StoredBackup> parse(String file) {
     Matcher parts = FILE.matcher(file);
     try {

@@ -136,6 +136,12 @@ public final class Backups {
   private static InputStream openInStore(NodeConfig config, String url) throws IOException {
     List<StoredBackup> all;
     try (OpenedStore store = BlobStores.openForReading(config)) {
+      Optional<String> next = StoredBackup.continuedIn(store.blobs().files());
+      if (url.equals(StoredBackup.NEWEST) && next.isPresent()) {
+        throw new IOException(
+            "%s: the cluster has moved to %s, so the backups here are outdated. Configure that store. If it is lost or has no backup, name one that \"node check-store\" lists"
+                .formatted(url, next.get()));
+      }
       all = StoredBackup.list(store.blobs().files());
     } catch (StartException e) {
       throw new IOException(e.getMessage(), e);
