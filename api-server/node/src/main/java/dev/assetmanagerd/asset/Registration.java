@@ -2,6 +2,7 @@ package dev.assetmanagerd.asset;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -16,6 +17,7 @@ import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.storage.blob.BlobCompanion;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -35,6 +37,8 @@ import java.util.OptionalLong;
  * files.
  */
 public final class Registration {
+  private static final int MAX_REPLACED = 100;
+
   private final RegistryAccess registry;
   private final Map<StorageBackend, BlobReader> readers;
   private final StoredContent content;
@@ -115,7 +119,28 @@ public final class Registration {
               + " were deleted while they were being registered");
     }
     slots.confirm(registered, toStore, deadline);
+    recordReplaced(asset, deadline);
     return registered.getAsset();
+  }
+
+  /** Earlier assets at the same path would otherwise get the new file's bytes until a scrub. */
+  private void recordReplaced(Asset asset, Deadline deadline) {
+    String path = asset.getLocation();
+    if (asset.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP || !PathFiles.isPath(path)) {
+      return;
+    }
+    NoteBlobs.Builder lost = NoteBlobs.newBuilder();
+    for (Asset other :
+        registry.readLocal(view -> view.blobs().storedAt(asset.getBackend(), path, MAX_REPLACED))) {
+      if (other.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
+          && !other.getChecksum().equals(asset.getChecksum())) {
+        lost.addMissingAssetIds(other.getId());
+      }
+    }
+    if (lost.getMissingAssetIdsCount() > 0) {
+      registry.proposeAndWait(
+          CallScope.ofThisNode(), Command.newBuilder().setNoteBlobs(lost), deadline);
+    }
   }
 
   private void checkContent(CallScope scope, BlobReader store, Asset asset) throws IOException {

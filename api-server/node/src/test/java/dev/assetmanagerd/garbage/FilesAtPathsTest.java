@@ -63,6 +63,21 @@ class FilesAtPathsTest {
   }
 
   @Test
+  void registeringAnotherFileAtThePathDisablesItsEarlierAssetsUntilTheirsIsBack() {
+    service.register("same", "images/one");
+    assertThat(available()).containsExactlyInAnyOrder("one", "same");
+
+    service.plant("images/one", NEW);
+    service.register("bad", "images/one");
+    assertThat(available()).containsExactly("bad");
+
+    delete("bad", false);
+    service.plant("images/one", OLD);
+    assertThat(damagedAfterRepair()).isEmpty();
+    assertThat(available()).containsExactlyInAnyOrder("one", "same");
+  }
+
+  @Test
   void fileThatIsPutBackAfterABadVersionStays() {
     delete("one", false);
     service.plant("images/one", NEW);
@@ -118,6 +133,13 @@ class FilesAtPathsTest {
     Asset repaired = service.registry.query(view -> view.asset("one")).orElseThrow();
     assertThat(repaired.getLocation()).isEqualTo("images/one");
     assertThat(repaired.getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
+  }
+
+  private List<String> available() {
+    return service.registry.everything().stream()
+        .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+        .map(Asset::getId)
+        .toList();
   }
 
   private List<String> damagedAfterRepair() {
