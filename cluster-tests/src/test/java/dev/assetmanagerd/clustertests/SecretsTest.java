@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 @Tag("operations")
-@Timeout(120)
+@Timeout(240) // includes the start of the S3 server
 final class SecretsTest {
   private static final Duration CALL_MAX = Duration.ofSeconds(30);
   private static final Pattern SIGNATURE = Pattern.compile("X-Amz-Signature=([0-9a-f]{64})");

@@ -161,6 +161,7 @@ class NodeConfigTest {
     all.put("BACKUP_LOCATION", "file:///d/backups");
     all.put("BACKUP_INTERVAL", "23h");
     all.put("BACKUP_KEEP", "24");
+    all.put("BACKUP_IN_STORE", "false");
     all.put("AUDIT_RETENTION", "25h");
     all.put("AUDIT_MAX_EVENTS", "26");
     all.put("TLS_MODE", "file");

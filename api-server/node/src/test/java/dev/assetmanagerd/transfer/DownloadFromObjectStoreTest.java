@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class DownloadFromObjectStoreTest {
   private static final int SIZE = 900_000;
 

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Uploads to S3 from a node whose spool directory is a small file system. Needs root. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class FullSpoolTest {
   private static final int KIB = 1 << 10;
 

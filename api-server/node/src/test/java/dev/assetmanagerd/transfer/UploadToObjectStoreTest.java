@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /** Uploads to S3 through a faulty network: an asset has all its bytes, or it is not registered. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class UploadToObjectStoreTest {
   static final List<Fault> FAULTS =
       List.of(

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class S3BlobPartsTest extends BlobPartsContract {
   @TempDir private Path temp;
   private final List<S3BlobStore> opened = new ArrayList<>();

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
-@Timeout(120)
+@Timeout(240) // includes the start of the S3 server
 @Tag("slow")
 class S3BlobStoreTest extends BlobStoreContract {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 12_345);

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class S3DirectUploadsTest {
   private static final String UPLOAD = "01ARZ3NDEKTSV4RRFFQ69G5FAV";
   private static final String DIRECT = "some/prefix/.uploads/" + UPLOAD + "/direct";

@@ -47,7 +47,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** With a broken connection to the store, every call ends in time, and no wrong blob is stored. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 @Execution(ExecutionMode.CONCURRENT)
 class S3FaultsTest {
   /** For calls that must time out. */

@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Servers with fewer features than S3. The proxy simulates them. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class S3ProbeTest {
   private static final int IN_PARTS = (int) (S3TestOptions.PART_BYTES + 1000);
 

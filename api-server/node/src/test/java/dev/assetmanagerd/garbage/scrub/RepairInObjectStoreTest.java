@@ -42,7 +42,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Repairs blobs in an object store, where damaged bytes stay in place. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class RepairInObjectStoreTest {
   private static final long TERM = 1;
 

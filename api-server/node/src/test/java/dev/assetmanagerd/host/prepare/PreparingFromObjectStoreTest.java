@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Preparing cached assets does not need the store, which may be remote or unreachable. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class PreparingFromObjectStoreTest {
   private static final int SIZE = 900_000;
   private static final Duration CALL_MAX = Duration.ofSeconds(20);
