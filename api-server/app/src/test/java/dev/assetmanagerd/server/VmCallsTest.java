@@ -282,6 +282,26 @@ class VmCallsTest extends VmFixture {
   }
 
   @Test
+  void replayedDeletionDoesNotAdviseDiscardingTheSavesOfASuccessor() throws Exception {
+    TestAgent agent = agent("heir");
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+            throw ApiErrors.unavailable("stalled");
+          }
+        };
+    createVm(agent.start(), "heir", "");
+    ok(call(agent, "Delete", "heir", "", keyed("heir")));
+    ok(call(agent, "Create", "heir", ", 'from': 'heir.set'"));
+    begin(agent, "heir", "one");
+    pause(agent, "one", "work");
+    String id = ok(call(agent, "Save", "heir", PAUSED)).get("saveId").getAsString();
+
+    assertThat(warnings(call(agent, "Delete", "heir", "", keyed("heir")))).isEmpty();
+    assertThat(ok(call(agent, "Delete", "heir", ", 'force': true")).toString()).contains(id);
+  }
+
+  @Test
   void imageFollowsTheHeadAndAnOldKernelNamesItsCheckpoint() throws Exception {
     TestAgent agent = agent("shop");
     createVm(agent, "shop", ", 'keep': 1");

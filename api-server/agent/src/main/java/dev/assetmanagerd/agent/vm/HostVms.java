@@ -294,6 +294,7 @@ public final class HostVms {
             response.toBuilder(),
             snapshots.journal().pendingOf(name).stream()
                 .filter(save -> !named.contains(save.getSet().getId()))
+                .filter(ownership::isOfDeletedVm) // a replay may find those of a successor
                 .map(VmWaits::leftBehind)
                 .toList())
         .build();

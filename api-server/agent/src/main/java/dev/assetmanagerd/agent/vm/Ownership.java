@@ -319,13 +319,25 @@ final class Ownership {
 
   /** Whether a save belongs to a deleted VM whose name has been reused. */
   boolean isOfEarlierVm(Publication save) {
+    return predatesCurrentVm(save).orElse(false);
+  }
+
+  /** Whether a save belongs to a deleted VM, with or without a successor. */
+  boolean isOfDeletedVm(Publication save) {
+    return predatesCurrentVm(save).orElse(true);
+  }
+
+  /** Empty if no VM has the name now. */
+  private Optional<Boolean> predatesCurrentVm(Publication save) {
     Claim none = Claim.newBuilder().setName(save.getSet().getVm().getName()).build();
-    SyncVmResponse answer = protocol.send(none, HostState.Step.STEP_READ).answer();
     long seen = save.getSet().getSeenRevision();
-    return answer.hasVm()
-        && ((seen != 0 && answer.hasHistory())
-            ? seen < answer.getHistory().getFirstRevision()
-            : save.getAcceptedAt() < answer.getVm().getCreatedAt());
+    return Optional.of(protocol.send(none, HostState.Step.STEP_READ).answer())
+        .filter(SyncVmResponse::hasVm)
+        .map(
+            answer ->
+                (seen != 0 && answer.hasHistory())
+                    ? seen < answer.getHistory().getFirstRevision()
+                    : save.getAcceptedAt() < answer.getVm().getCreatedAt());
   }
 
   /** Forgets a VM's claim if the cluster has ended it. */
