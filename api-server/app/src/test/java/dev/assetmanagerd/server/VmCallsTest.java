@@ -96,6 +96,17 @@ class VmCallsTest extends VmFixture {
     assertThat(reason(call(a, "Get", "why", ", broken"))).isEqualTo("INVALID_ARGUMENT");
     assertThat(reason(a.prepare("absent"))).isEqualTo("ASSET_NOT_FOUND");
     assertThat(warnings(call(a, "Get", "why", ", 'typo': 1"))).containsExactly("UNKNOWN_FIELD");
+
+    ok(call(a, "Release", "why", ""));
+    ok(call(a, "Create", "adopted", ", 'directory': '" + vm(a, "one") + "'"));
+    assertThat(
+            List.of(
+                atNode("Create", "copy", ", 'from': 'vm:adopted'"),
+                atNode("Update", "adopted", ", 'discardMemory': true"),
+                b.prepare("vm:adopted")))
+        .extracting(VmCallsTest::reason)
+        .containsOnly("VM_NEVER_SAVED");
+    assertThat(reason(b.prepare("vm:absent"))).isEqualTo("VM_NOT_FOUND");
   }
 
   @Test

@@ -21,7 +21,9 @@ import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.registry.model.AssetStates;
+import dev.assetmanagerd.registry.table.VmRows;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.vm.v1.PendingSave;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -160,16 +162,28 @@ public final class AssetReads {
     return asset;
   }
 
+  private static RuntimeException withoutSave(RegistryView view, String field, String name) {
+    ErrorReason reason =
+        view.snapshots()
+            .vms()
+            .live(name)
+            .map(
+                vm ->
+                    VmRows.pending(vm).stream().allMatch(PendingSave::getLost)
+                        ? ErrorReason.VM_NEVER_SAVED
+                        : ErrorReason.SAVE_PENDING)
+            .orElse(ErrorReason.VM_NOT_FOUND);
+    return reason.addTo(
+        ApiErrors.notFound(field + ": the VM " + ApiErrors.quoted(name) + " has no snapshot"));
+  }
+
   /** Returns an id as it is, and for a channel the id of its target. */
   public static String resolved(RegistryView view, String field, String reference) {
     Optional<String> vm = Fields.vmOf(reference);
     if (vm.isPresent()) {
       return view.snapshots()
           .newest(vm.get())
-          .orElseThrow(
-              () ->
-                  ErrorReason.VM_NOT_FOUND.error(
-                      field + ": the VM " + ApiErrors.quoted(vm.get()) + " has no snapshot"));
+          .orElseThrow(() -> withoutSave(view, field, vm.get()));
     }
     String id = ChannelRules.isName(reference) ? view.channels().resolve(reference) : reference;
     if (ChannelRules.isName(id)) {
