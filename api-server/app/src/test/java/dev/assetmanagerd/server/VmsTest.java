@@ -196,7 +196,7 @@ class VmsTest extends VmFixture {
     save(agent, "astray", ", " + MEMORY);
     dirty(agent, memory, 1);
     assertThat(call(agent, "Save", "astray", ", 'directory': '/other', " + DIFF).body())
-        .contains("only its owner");
+        .contains("only its owner", "full_snapshot_required");
 
     Files.delete(vm(agent, "vm/diff"));
     dirty(agent, memory, 2);

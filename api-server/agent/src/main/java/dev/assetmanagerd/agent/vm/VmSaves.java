@@ -9,6 +9,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Fields;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.model.ErrorInfos;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmText;
 import dev.assetmanagerd.model.WarningReason;
@@ -21,6 +22,7 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -59,14 +61,18 @@ record VmSaves(
     try {
       claim = requireOwner(request, found);
     } catch (StatusRuntimeException e) {
-      host.directories().noteRefused(request);
+      Map<String, String> advice =
+          host.directories().noteRefused(request)
+              ? Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true")
+              : Map.of();
       Optional<Publication> replay = snapshots.publisher().repeated(request);
       if (replay.isPresent()) {
         return replay.get();
       }
       Publication earlier =
           finalSave(request, found)
-              .orElseThrow(() -> found.isEmpty() ? notOwner(request.getName()) : e);
+              .orElseThrow(
+                  () -> ErrorInfos.with(found.isEmpty() ? notOwner(request.getName()) : e, advice));
       warnings.add(
           WarningReason.ALREADY_SAVED.of(
               "an earlier call has already made this save and released the VM"));

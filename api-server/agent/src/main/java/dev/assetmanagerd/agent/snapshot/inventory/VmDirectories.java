@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.snapshot.inventory;
 
 import static dev.assetmanagerd.agent.snapshot.inventory.SaveMessages.quoting;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
@@ -72,28 +73,39 @@ public record VmDirectories(DirectoryRecords records, Placement placement) {
     records.recover(owner);
   }
 
-  /** Records the pages of a save that has no owner, in each directory that it may come from. */
-  public void noteRefused(SaveVmRequest save) {
-
+  /**
+   * Records the pages of a save that has no owner, in each directory that it may come from.
+   *
+   * @return whether the next snapshot of one of them must be a full one
+   */
+  @CanIgnoreReturnValue
+  public boolean noteRefused(SaveVmRequest save) {
+    boolean needsFull = false;
     for (DirectoryRecord record : List.copyOf(records.includingAbsent())) {
       if (record.getLast().getInfo().getVm().getName().equals(save.getName())
           || record.getPath().equals(save.getDirectory())) {
         try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
           if (!directory.identity().startsWith(record.getIdentity())) {
             records.doubtNextDiff(record); // the path may be another VM's by now
+            needsFull = true;
             continue;
           }
-          var unused =
-              records.recordAttempt(
-                  directory,
-                  record.getPath(),
-                  save.getFilesList(),
-                  inventory -> VmSave.request(save, Claim.getDefaultInstance(), inventory));
+          DirectoryRecord noted =
+              records
+                  .recordAttempt(
+                      directory,
+                      record.getPath(),
+                      save.getFilesList(),
+                      inventory -> VmSave.request(save, Claim.getDefaultInstance(), inventory))
+                  .record();
+          needsFull |= noted.getSkippedDiffsCount() > 0 || !noted.getDiffDoubt().isEmpty();
         } catch (IOException e) {
           records.doubtNextDiff(record);
+          needsFull = true;
         }
       }
     }
+    return needsFull;
   }
 
   /** The identities and modification times of those of the named files that exist. */
