@@ -270,6 +270,8 @@ class VmCallsTest extends VmFixture {
     JsonElement uid =
         ok(atNode("Create", "late", from, keyed("create"))).getAsJsonObject("vm").get("uid");
     String old = ", 'uid': " + uid;
+    String forced = ", 'force': true, 'ownershipToken': '0123456789abcdef-0'";
+    ok(atNode("Release", "late", forced, keyed("release")));
     ok(atNode("Delete", "late", old, keyed("delete")));
     ok(atNode("Create", "late", from));
     JsonObject successor = ok(atNode("Get", "late", ""));
@@ -277,6 +279,7 @@ class VmCallsTest extends VmFixture {
     for (var replay :
         List.of(
             atNode("Create", "late", from, keyed("create")),
+            atNode("Release", "late", forced, keyed("release")),
             atNode("Delete", "late", old, keyed("delete")))) {
       assertThat(ok(replay).toString()).contains(uid.toString(), "deleted", "late.set");
     }

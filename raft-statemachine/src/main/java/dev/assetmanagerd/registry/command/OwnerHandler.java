@@ -251,7 +251,8 @@ final class OwnerHandler {
       return Outcomes.rejected(Rule.RULE_VM_STATE, "name", otherOwner.get());
     }
     if (!old.hasOwner() && !command.getOwnershipToken().isEmpty()) {
-      return VmHandler.changed(List.of()); // a repetition must not clear the list of lost saves
+      // A repetition must not clear the list of lost saves.
+      return VmHandler.about(vms, name, VmHandler.changed(List.of()));
     }
     if (VmRows.busy(name, old).isPresent()) {
       VmRecord.Builder vm = old.toBuilder();
