@@ -170,8 +170,6 @@ public enum ErrorReason {
       "Call the agent of the VM's host."),
   UPGRADE_NEEDED(
       Code.FAILED_PRECONDITION, "A node or the format level is too old.", "Upgrade the cluster."),
-  NO_LEADER(Code.UNAVAILABLE, "The cluster has no leader.", "Retry."),
-  STOPPING(Code.UNAVAILABLE, "The node is stopping.", "Ask another node."),
   OTHER_CLUSTER(
       Code.UNAVAILABLE,
       "The node belongs to another cluster than the agent.",
