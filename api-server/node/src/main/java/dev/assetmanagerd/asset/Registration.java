@@ -133,6 +133,7 @@ public final class Registration {
     for (Asset other :
         registry.readLocal(view -> view.blobs().storedAt(asset.getBackend(), path, MAX_REPLACED))) {
       if (other.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
+          && !other.getChecksum().isEmpty() // an imported asset may have none
           && !other.getChecksum().equals(asset.getChecksum())) {
         lost.addMissingAssetIds(other.getId());
       }

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Registers objects that are in S3 already. Their bytes are read only if S3 has no digest of them.
  */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class RegisteringFromObjectStoreTest {
   private static final byte[] BYTES = bytes(700_000, 1);
   private static final Sha256 DIGEST = new Sha256(sha256(BYTES));

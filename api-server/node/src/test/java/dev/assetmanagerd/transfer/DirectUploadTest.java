@@ -48,7 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Clients upload directly to a real S3 server, with plain HTTP. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(240) // includes the start of the S3 server
 class DirectUploadTest {
   private static final int SIZE = 300_000;
 
