@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # run sets seed and work, and tools.sh sets tools
+# shellcheck shell=bash disable=SC2154 # run sets seed, short and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
 last_release=9e79e660
@@ -73,7 +73,7 @@ stage_slow() {
   use_guests
   use_packaged_release $last_release
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups='failures | operations | clients | faults'
+  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$(printf '%s | ' "${short[@]}")faults"
   touch "$work/built"
 }
 
@@ -110,13 +110,22 @@ cluster_tests() { # TAG
   tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test'
 }
 
-stage_failures() {
-  cluster_tests failures
+stage_crashes() { cluster_tests crashes; }
+
+stage_outages() { cluster_tests outages; }
+
+stage_repairs() { cluster_tests repairs; }
+
+stage_assets() { cluster_tests assets; }
+
+stage_operations() { cluster_tests operations; }
+
+stage_recovery() {
+  cluster_tests recovery
   tests_of raft-statemachine -Dgroups=histories -Dhistories.count=1000
 }
 
-stage_operations() {
-  cluster_tests operations
+stage_s3() {
   use_s3 garage versitygw seaweedfs rclone
   tests_of api-server/app -Dtest='Real*Server*Test,RepairInObjectStoreTest'
 }
@@ -124,8 +133,16 @@ stage_operations() {
 stage_clients() {
   build
   cluster-tests/clients/run-against-dev.sh
+  cluster_tests clients
+}
+
+stage_images() {
   once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
-  ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar cluster_tests clients
+  ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar cluster_tests images
+}
+
+stage_console() {
+  cluster_tests console
   deploy/site/build --check
 }
 

@@ -207,7 +207,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("clients")
+  @Tag("images")
   void imageFromScratchSeesExactlyItsUserAndItsTexts() throws Exception {
     JsonObject found =
         probe(
@@ -231,7 +231,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(3)
-  @Tag("clients")
+  @Tag("images")
   void programOnAReadOnlyDiskGetsItsGroupsTheKernelsParametersAndItsStopSignal() throws Exception {
     JsonObject found =
         probe(
@@ -250,7 +250,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(4)
-  @Tag("clients")
+  @Tag("images")
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
@@ -274,7 +274,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(5)
-  @Tag("clients")
+  @Tag("images")
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
     try (ChildProcess pull =
         start(
@@ -332,7 +332,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("clients")
+  @Tag("images")
   void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
     Guide.Step step = Guide.of("docs/operations/vm-settings.md").steps().get(0);
 
@@ -351,7 +351,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(6)
-  @Tag("clients")
+  @Tag("images")
   void twoVmsOfOneSharedImageHaveTheirOwnSettingsAndOneResumes() throws Exception {
     StringBuilder text = new StringBuilder();
     IntStream.range(1, 0x500).forEach(text::appendCodePoint);
@@ -399,7 +399,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(7)
-  @Tag("clients")
+  @Tag("images")
   @Timeout(900)
   void postgresHasExactlyItsRowsAfterAMoveARestoreAForkAKillAndAnUpdate() throws Exception {
     assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
@@ -429,7 +429,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("clients")
+  @Tag("images")
   void firecrackerTourMovesAVmAndResumesTwoForks() throws Exception {
     assertThat(
             withFirecracker(
@@ -441,7 +441,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("clients")
+  @Tag("images")
   void pageOnFirecrackerPrintsWhatItShowsAndAUsedJailIsRejected() throws Exception {
     Guide page = Guide.of("docs/operations/firecracker.md");
     String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
@@ -558,7 +558,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(11)
-  @Tag("clients")
+  @Tag("images")
   void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
     assertThat(
             run(
@@ -574,7 +574,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(12)
-  @Tag("clients")
+  @Tag("images")
   void kernelScriptTakesTheFourPackagesOfNewerDebian() throws Exception {
     String output =
         run(

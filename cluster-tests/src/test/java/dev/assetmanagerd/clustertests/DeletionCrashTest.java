@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** The leader dies or stands still during a deletion. ReaperTest interrupts it at every step. */
 @Tag("slow")
-@Tag("failures")
+@Tag("crashes")
 @Timeout(180)
 final class DeletionCrashTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);

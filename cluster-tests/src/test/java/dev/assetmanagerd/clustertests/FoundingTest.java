@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * after a disk was lost.
  */
 @Tag("slow")
-@Tag("operations")
+@Tag("repairs")
 @Timeout(400)
 final class FoundingTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * without a restart when there is space. Mounting small file systems needs root.
  */
 @Tag("slow")
-@Tag("operations")
+@Tag("assets")
 @Timeout(60)
 final class FullDiskTest {
   private static final int MIB = 1 << 20;

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Idempotency keys and sessions work while leaders are killed. */
 @Tag("slow")
-@Tag("failures")
+@Tag("outages")
 @Timeout(300)
 final class LeasesAcrossFailoverTest {
   private static final Metadata.Key<String> KEY = header("idempotency-key");

@@ -74,7 +74,7 @@ final class VmRecoveryTest {
   }
 
   @Test
-  @Tag("failures")
+  @Tag("recovery")
   void savesSurviveAMistakenRehearsalAndALaggingReplica() throws Exception {
     Bucket bucket = Bucket.create();
     UnaryOperator<ClusterOptions> onBucket =
