@@ -42,13 +42,8 @@ import org.junit.jupiter.api.io.TempDir;
  * level.
  */
 @Tag("slow")
-<<<<<<< ours
-@Tag("operations")
-@Timeout(240) // includes the start of the S3 server
-=======
 @Tag("assets")
-@Timeout(120)
->>>>>>> theirs
+@Timeout(240) // includes the start of the S3 server
 final class SecretsTest {
   private static final Duration CALL_MAX = Duration.ofSeconds(30);
   private static final Pattern SIGNATURE = Pattern.compile("X-Amz-Signature=([0-9a-f]{64})");
