@@ -257,6 +257,7 @@ class VmCallsTest extends VmFixture {
     assertThat(ok(call(b, "Save", "again", PAUSED + RELEASE + token)).get("saveId").getAsString())
         .isEqualTo(head("again", "id"));
     assertThat(warnings(call(b, "Await", "again", token))).isEmpty();
+    assertThat(reason(call(agent("again-c"), "Await", "again", token))).isEqualTo("NOT_OWNER");
     assertThat(warnings(call(b, "Await", "again", ""))).containsExactly("OTHER_OWNER");
 
     Files.writeString(vm(b, "one/state"), "the guest has run since");

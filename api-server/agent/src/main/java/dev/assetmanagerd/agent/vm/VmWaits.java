@@ -85,11 +85,12 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
           Map.of("save_id", vm.getHead().getId()));
     }
     if (!token.isEmpty()
+        && lastSave(vm.getName(), token).filter(save -> !save.getDiscarded()).isPresent()
         && !OwnershipTokens.areOfOneClaim(token, vm.getOwnershipToken())
         && claim
             .filter(own -> Ownership.isHeld(own) && OwnershipTokens.permits(token, own.getId(), 0))
             .isEmpty()) {
-      return response; // the caller's run has ended, and a later owner does not concern it
+      return response; // the caller's last save is durable, and a later owner does not concern it
     }
     if (vm.getOwner().getReleasing() && claim.filter(Ownership::isHeld).isEmpty()) {
       throw ErrorReason.VM_RELEASING.addTo(
