@@ -16,6 +16,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -70,7 +71,11 @@ final class MonitoringTest {
 
     // Certificates, a cache and snapshots are needed for some metrics.
     Authority authority = new Authority("one");
-    TlsClient client = TlsClient.with(authority.client("client"), authority);
+    // Nodes export a client's expiry only if its certificate is long-lived.
+    Instant expiry = Instant.now().plus(Duration.ofDays(90));
+    var certificate =
+        authority.issue(one -> one.subject("CN=client").addSanDnsName("client").notAfter(expiry));
+    TlsClient client = TlsClient.with(certificate, authority);
     TestCluster cluster =
         clusters.start(
             3,
