@@ -138,7 +138,11 @@ final class RollingUpgradeTest {
       vms.goOnUnderBothApis();
       if (oldLevel >= UpgradedVms.OWNERS_LEVEL) {
         vms.saveAcrossADowngrade();
-        vms.assertOldAgentRejectsLayers();
+        if (oldLevel >= UpgradedVms.LAYERS_LEVEL) {
+          vms.assertBothReleasesShareLayers();
+        } else {
+          vms.assertOldAgentRejectsLayers();
+        }
       } else {
         vms.assertOldAgentLeavesClaimedVmsAlone();
       }

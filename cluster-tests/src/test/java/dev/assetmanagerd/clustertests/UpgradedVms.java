@@ -27,6 +27,9 @@ final class UpgradedVms implements AutoCloseable {
   /** Earlier releases lack the command "vm". */
   static final int OWNERS_LEVEL = 8;
 
+  /** Earlier releases cannot read layered packs. */
+  static final int LAYERS_LEVEL = 9;
+
   private static final int PAGE = 4096;
   private static final int PAGES = 64;
 
@@ -133,6 +136,15 @@ final class UpgradedVms implements AutoCloseable {
     await("the VM is free")
         .atMost(Duration.ofMinutes(1))
         .untilAsserted(() -> assertThat(alwaysNew.ok("vm get -o json large")).contains("\"free\""));
+    large.resume(upgraded, "vm prepare ");
+  }
+
+  /** Each release adds layers to those of the other, also after the level was raised. */
+  void assertBothReleasesShareLayers() throws IOException {
+    for (Agent agent : List.of(alwaysNew, alwaysOld)) {
+      large.resume(agent, "vm prepare ");
+      large.saveDiff(" --release");
+    }
     large.resume(upgraded, "vm prepare ");
   }
 
