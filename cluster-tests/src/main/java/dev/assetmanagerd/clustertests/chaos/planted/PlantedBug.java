@@ -44,8 +44,8 @@ public enum PlantedBug {
       ImmutableSet.of(PauseRun.EXACT),
       new Edit(
           "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/capture/Capture.java",
-          "linkBase(plan.parent(), file)",
-          "linkBase(KnownSets.file(plan.origin(), file.name()).isPresent() ? plan.origin() : plan.parent(), file)")),
+          "linkBase(plan.parent(), file,",
+          "linkBase(KnownSets.file(plan.origin(), file.name()).isPresent() ? plan.origin() : plan.parent(), file,")),
 
   /** Assets are deleted although they were leased after the last look at them. */
   DELETE_WITHOUT_RECHECK(
