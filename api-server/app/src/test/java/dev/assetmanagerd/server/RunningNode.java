@@ -17,6 +17,10 @@ public final class RunningNode implements AutoCloseable {
             NodeConfig.read(environment), failPoints, new CompletableFuture<>(), () -> {});
   }
 
+  public boolean hasBeenReady() {
+    return server.firstReady().isDone();
+  }
+
   public void awaitReady() throws Exception {
     server.firstReady().get(2, TimeUnit.MINUTES);
   }

@@ -84,7 +84,14 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
       site.vms.forEach(SiteVm::registryLostData);
       site.erasures.registryLostData();
     }
-    site.startNode();
+    site.startNode(this::adoptOutdatedStore);
+  }
+
+  /** A copy from before the last recovery has only the former cluster's marker. */
+  private void adoptOutdatedStore() {
+    if (store == StoreFault.ROLLED_BACK || store == StoreFault.LAGGING_REPLICA) {
+      site.commands.recover(RecoverVmsRequest.newBuilder().setForce(true)).ok();
+    }
   }
 
   private Path anyCopy(String part, List<Path> copies) {

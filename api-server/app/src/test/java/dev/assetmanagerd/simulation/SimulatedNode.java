@@ -55,12 +55,26 @@ final class SimulatedNode implements Callee, AutoCloseable {
   }
 
   void start() throws Exception {
-    process.add(new RunningNode(environment, point -> failPoints.hit(point))).awaitReady();
+    start(() -> {});
+  }
+
+  /** Runs {@code adoptStore} if the node reports a wrong store instead of becoming ready. */
+  void start(Script.Action adoptStore) throws Exception {
+    RunningNode running = process.add(new RunningNode(environment, point -> failPoints.hit(point)));
     channel = NettyChannelBuilder.forTarget(address()).usePlaintext().directExecutor().build();
     var unused = process.<AutoCloseable>add(channel::shutdownNow);
+    Script.await("the node has checked its store", () -> running.hasBeenReady() || hasWrongStore());
+    if (!running.hasBeenReady()) {
+      adoptStore.run();
+    }
+    running.awaitReady();
     Script.await(
         "the cluster has the highest format level",
         () -> health("format_level") == FormatLevels.HIGHEST);
+  }
+
+  private boolean hasWrongStore() throws Exception {
+    return http("GET", "/readyz", ByteString.EMPTY).body().contains("wrong store");
   }
 
   Path data() {

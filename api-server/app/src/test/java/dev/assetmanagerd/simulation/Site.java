@@ -63,8 +63,12 @@ final class Site implements AutoCloseable {
   }
 
   void startNode() throws Exception {
+    startNode(() -> {});
+  }
+
+  void startNode(Script.Action adoptStore) throws Exception {
     script.log("the node starts");
-    node.start();
+    node.start(adoptStore);
     hosts.forEach(host -> host.link.exchangeReports());
     if (!registryIsEmpty) {
       hosts.forEach(SimulatedHost::awaitContact);
