@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.StringWriter;
@@ -29,7 +30,8 @@ class ErasureTest extends VmFixture {
   /** The start of each page. zstd cannot shorten these, so packs have them too. */
   private final List<byte[]> secrets = new ArrayList<>();
 
-  private int seed;
+  /** Starts above the seeds of images, which must not contain a secret. */
+  private int seed = 1_000_000;
 
   /** A node has a cache only for such a store. */
   @Override
@@ -184,6 +186,9 @@ class ErasureTest extends VmFixture {
     prepare(host, "bystander");
     createAndSave(host, "forgotten", "");
     String first = get(host, "forgotten").getAsJsonObject("head").get("id").getAsString();
+    host.close();
+    var unused = TestShell.run(host.directory, "cp -a cache earlier");
+    host.start();
     replaceSave(agent("successor"), "forgotten");
     soon(
         () -> {
@@ -195,6 +200,8 @@ class ErasureTest extends VmFixture {
         });
     host.close();
     DurableFiles.deleteRecursively(vm(host, "forgotten"));
+    // A running agent drops these files by itself, but one that stops in time keeps them.
+    unused = TestShell.run(host.directory, "rm -r cache && mv earlier cache");
     host.start();
     assertThat(filesWithSecrets()).anyMatch(file -> file.startsWith("forgetful/cache"));
 
