@@ -107,7 +107,7 @@ cluster_tests() { # TAG
   use_guests
   use_newer_jdk
   # Without the pattern, every other module would start JVMs only to look for the tag.
-  tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test'
+  tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test,DevCommandTest'
 }
 
 stage_crashes() { cluster_tests crashes; }
@@ -120,10 +120,9 @@ stage_assets() { cluster_tests assets; }
 
 stage_operations() { cluster_tests operations; }
 
-stage_recovery() {
-  cluster_tests recovery
-  tests_of raft-statemachine -Dgroups=histories -Dhistories.count=1000
-}
+stage_recovery() { cluster_tests recovery; }
+
+stage_fuzz() { tests_of api-server/app -Dgroups='fuzz | histories' -Dhistories.count=1000; }
 
 stage_s3() {
   use_s3 garage versitygw seaweedfs rclone

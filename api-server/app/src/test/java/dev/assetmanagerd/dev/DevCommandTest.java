@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the command as a process, which starts three nodes. */
 @Tag("slow")
+@Tag("clients")
 class DevCommandTest {
   private static final Duration START = Duration.ofMinutes(3);
   private static final Duration STOP = Duration.ofMinutes(1);
