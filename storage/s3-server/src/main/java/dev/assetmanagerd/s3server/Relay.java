@@ -12,12 +12,17 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes TCP connections on to a port on loopback. It counts bytes, and can fail like a network.
+ * Passes TCP connections on to a port on loopback. It counts bytes, and can be slow or fail like a
+ * network.
  */
 public final class Relay implements AutoCloseable {
+  /** How far a throttled connection may catch up after its thread has woken late. */
+  private static final long CATCH_UP_NANOS = 50_000_000;
+
   /** What the server has sent, if the relay records. */
   public final ByteArrayOutputStream received = new ByteArrayOutputStream();
 
@@ -31,6 +36,7 @@ public final class Relay implements AutoCloseable {
   private final AtomicReference<@Nullable Trigger> trigger = new AtomicReference<>();
   private volatile CountDownLatch flowing = new CountDownLatch(0);
   private volatile boolean cut;
+  private volatile double nanosPerByte;
 
   /** Something that the relay runs. */
   public interface Action {
@@ -41,7 +47,7 @@ public final class Relay implements AutoCloseable {
 
   /** Listens on a free port. */
   public static Relay to(int port) throws IOException {
-    return new Relay(new ServerSocket(0, 50, InetAddress.getLoopbackAddress()), port, false);
+    return new Relay(new ServerSocket(0, 512, InetAddress.getLoopbackAddress()), port, false);
   }
 
   /** Listens on the same port of 127.0.0.HOST, because a node insists on its port. */
@@ -76,8 +82,12 @@ public final class Relay implements AutoCloseable {
         to) {
       to.setTcpNoDelay(true);
       byte[] buffer = new byte[64 << 10];
+      long dueNanos = System.nanoTime();
       for (int length = 0; length >= 0 && !cut; length = from.getInputStream().read(buffer)) {
         flowing.await();
+        dueNanos =
+            Math.max(dueNanos, System.nanoTime() - CATCH_UP_NANOS) + (long) (length * nanosPerByte);
+        LockSupport.parkNanos(dueNanos - System.nanoTime());
         long total = bytes.addAndGet(length);
         Trigger due = trigger.get();
         if (due != null && total >= due.bytes() && trigger.compareAndSet(due, null)) {
@@ -118,6 +128,11 @@ public final class Relay implements AutoCloseable {
   /** Runs an action once, after so many more bytes. Their connection waits for it. */
   public void after(long count, Action action) {
     trigger.set(new Trigger(bytes.get() + count, action));
+  }
+
+  /** Limits each direction of each connection, as S3 does. A rate of 0 removes the limit. */
+  public void throttle(long bytesPerSecond) {
+    nanosPerByte = bytesPerSecond == 0 ? 0 : 1e9 / bytesPerSecond;
   }
 
   /** Holds all bytes back. */
