@@ -160,11 +160,13 @@ public final class RegistryView {
   }
 
   /**
-   * Returns the rejection that registering these assets would get for exceeding a quota, if any.
+   * Returns the rejection that registering these assets would get for exceeding a quota, once
+   * replaced saves are deleted. Agents choose their merges by it, so it must not depend on how far
+   * the leader has got.
    */
   public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
     EntryTime now = new EntryTime(0, clusterTimeMillis(), 0, formatLevel(), "", "");
-    return Optional.ofNullable(new QuotaBook(context().sql()).refusal(owners, set, now));
+    return Optional.ofNullable(new QuotaBook(context().sql()).lastingRefusal(owners, set, now));
   }
 
   public StoreRows store() {

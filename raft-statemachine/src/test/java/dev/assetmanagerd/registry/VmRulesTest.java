@@ -229,6 +229,11 @@ class VmRulesTest {
     accept(pause("y", "x", set -> set.getSnapshotBuilder().setVm("other")), next("b", "a"));
 
     assertThat(rule(next("c", "b"))).isEqualTo(Rule.RULE_QUOTA_EXCEEDED);
+    var save = next("c", "b").getRegisterSet();
+    var growth = Map.of(save.getSet().getAsset(), "", save.getFiles(0).getAsset(), "");
+    assertThat(registry.database.<Boolean>read(view -> view.quotaRefusal(growth, save).isEmpty()))
+        .as("an agent is told that the save will fit")
+        .isTrue();
     accept(collect("x"), next("c", "b"));
   }
 

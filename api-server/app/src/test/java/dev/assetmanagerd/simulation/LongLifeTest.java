@@ -13,8 +13,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,6 +46,7 @@ class LongLifeTest {
   private int saves;
 
   @Test
+  @Timeout(value = 3, unit = TimeUnit.HOURS) // for the longest run; each call has its own limit
   void spaceLevelsOffAndIsFreedWithTheVm(@TempDir Path temporary) throws Exception {
     Path directory = temporary.toRealPath();
     Script.playOneRound(

@@ -17,6 +17,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,12 +97,27 @@ public final class QuotaBook {
    */
   public @Nullable Outcome refusal(
       Map<Asset, String> owners, RegisterSetOrBuilder set, EntryTime time) {
+    return refusalWithCredit(owners, set, time, QuotaRow::less);
+  }
+
+  /** Returns the rejection that would remain after the leader has deleted all replaced saves. */
+  public @Nullable Outcome lastingRefusal(
+      Map<Asset, String> owners, RegisterSetOrBuilder set, EntryTime time) {
+    return refusalWithCredit(owners, set, time, QuotaRow::without);
+  }
+
+  private @Nullable Outcome refusalWithCredit(
+      Map<Asset, String> owners,
+      RegisterSetOrBuilder set,
+      EntryTime time,
+      BiFunction<QuotaRow, QuotaRow.Amount, QuotaRow> credited) {
     Map<QuotaRow, QuotaRow.Amount> growth = amounts(owners, time);
     Map<QuotaRow, QuotaRow.Amount> credit = growth.isEmpty() ? Map.of() : credit(set, time);
     for (var entry : growth.entrySet()) {
       Outcome refusal =
           refusal(
-              entry.getKey().less(credit.get(entry.getKey())),
+              credited.apply(
+                  entry.getKey(), credit.getOrDefault(entry.getKey(), new QuotaRow.Amount(0, 0))),
               set.getSet().getQuotaReservationId(),
               entry.getValue(),
               time);

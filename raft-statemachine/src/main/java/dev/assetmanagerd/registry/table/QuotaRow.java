@@ -75,12 +75,13 @@ public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, l
   QuotaRow less(@Nullable Amount credit) {
     return credit == null
         ? this
-        : new QuotaRow(
-            key,
-            maxBytes,
-            maxAssets,
-            usedBytes - Math.min(maxBytes, credit.bytes()),
-            usedAssets - Math.min(maxAssets, credit.assets()));
+        : without(
+            new Amount(Math.min(maxBytes, credit.bytes()), Math.min(maxAssets, credit.assets())));
+  }
+
+  QuotaRow without(Amount deleted) {
+    return new QuotaRow(
+        key, maxBytes, maxAssets, usedBytes - deleted.bytes(), usedAssets - deleted.assets());
   }
 
   Quota message(Amount reserved) {

@@ -43,6 +43,10 @@ final class UploadJob {
   Obstacle obstacle;
   String problem = "";
   int failures;
+
+  /** How often it was retried because replaced saves still filled a quota. */
+  int quotaWaits;
+
   Deadline due = Deadlines.after(Duration.ZERO);
   Runnable cancelAttempt = () -> {};
 

@@ -48,6 +48,9 @@ public final class UploadQueue implements AutoCloseable {
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
   private static final Backoff RETRIES = Backoff.ofMillis(200, 10_000);
 
+  /** About half a minute of retries. With collection turned off, the wait would never end. */
+  private static final int MAX_QUOTA_WAITS = 9;
+
   /** A refusal may come only when all bytes are sent. AwaitSnapshot retries at once. */
   private static final Backoff AFTER_REFUSALS =
       new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(5));
@@ -168,7 +171,7 @@ public final class UploadQueue implements AutoCloseable {
         throw ApiErrors.unavailable(outage.get());
       }
       upload.askCluster(claims);
-      Asset set = send(upload, entry, claims);
+      Asset set = send(job, upload, entry, claims);
       failPoints.hit(FailPoint.PUBLISH_AFTER_UPLOAD);
       KnownSet stored = upload.keep(set, claims);
       journal.markDurable(entry, set, stored, this::releaseLease);
@@ -181,7 +184,7 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  private Asset send(UploadAttempt upload, Publication entry, ClaimCheck claims)
+  private Asset send(UploadJob job, UploadAttempt upload, Publication entry, ClaimCheck claims)
       throws IOException {
     Optional<Variant> earlier = upload.validPlan();
     Variant plan = earlier.isPresent() ? earlier.get() : pack(upload, entry);
@@ -189,12 +192,22 @@ public final class UploadQueue implements AutoCloseable {
     try {
       return upload.send(plan, claims);
     } catch (StatusRuntimeException e) {
-      if (ErrorReason.of(e) != ErrorReason.QUOTA_EXCEEDED || !upload.merges(plan)) {
+      if (ErrorReason.of(e) != ErrorReason.QUOTA_EXCEEDED) {
+        throw e;
+      }
+      if (upload.checkQuotas(plan).isPresent() && mayWaitForQuota(job)) {
+        throw ApiErrors.unavailable("its quota is full until the leader deletes replaced saves");
+      }
+      if (!upload.merges(plan)) {
         throw e;
       }
       return upload.send(
           pack(upload, entry), claims); // the quota has filled since the merge was chosen
     }
+  }
+
+  private synchronized boolean mayWaitForQuota(UploadJob job) {
+    return job.quotaWaits++ < MAX_QUOTA_WAITS;
   }
 
   private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
