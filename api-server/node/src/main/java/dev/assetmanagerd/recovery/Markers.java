@@ -23,6 +23,7 @@ record Markers(StoreFiles files, List<String> names) {
   static final String DIRECTORY = ".notes/owner/";
   static final String TAKEOVER = "takeover-";
   static final String MOVED = "moved-";
+  static final String FIX = "run \"assetmanagerd vm recover\"";
 
   static Markers read(StoreFiles files) throws IOException {
     return new Markers(
@@ -62,6 +63,39 @@ record Markers(StoreFiles files, List<String> names) {
 
   String describe(String marker) throws IOException {
     return subject(marker) + " (generation " + generationOf(marker) + ")";
+  }
+
+  /**
+   * Says where the cluster has gone, if it has left this store.
+   *
+   * @param ownMove is ignored, because the pointer is written just before a move finishes
+   */
+  Optional<String> moved(String ownMove) throws IOException {
+    for (String pointer : startingWith(MOVED)) {
+      if (!pointer.equals(MOVED + ownMove)) {
+        return Optional.of(
+            "the store was moved to "
+                + subject(pointer)
+                + ", which may have newer VMs. Name that store in NEXT_STORE_FILE, run \"assetmanagerd store move\", and then "
+                + FIX);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** For a cluster whose marker does not count; empty if nobody else has used the store. */
+  String foreign(String ownMove) throws IOException {
+    Optional<String> moved = moved(ownMove);
+    if (moved.isPresent()) {
+      return moved.get();
+    }
+    if (owner().isPresent()) {
+      return "the store belongs to "
+          + describe(owner().get())
+          + ", and may have newer VMs. If that cluster is gone, "
+          + FIX;
+    }
+    return new NoteFiles(files).hasVms() ? "the store has the VMs of an earlier cluster; " + FIX : "";
   }
 
   void put(String name, String subject, String explanation) throws IOException {

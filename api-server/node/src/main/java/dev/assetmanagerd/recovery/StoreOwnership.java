@@ -33,9 +33,8 @@ import org.slf4j.LoggerFactory;
 public final class StoreOwnership {
   private static final Logger log = LoggerFactory.getLogger(StoreOwnership.class);
 
-  private static final String FIX = "run \"assetmanagerd vm recover\"";
   private static final String RESTORED =
-      "the cluster was restored, and its store may have newer VMs; " + FIX;
+      "the cluster was restored, and its store may have newer VMs; " + Markers.FIX;
   private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 
   /** When the markers of a store last agreed with the registry. */
@@ -98,14 +97,14 @@ public final class StoreOwnership {
       Markers markers = markers();
       StoreOwner state = recorded().orElse(null);
       if (state == null) {
-        ownFinding = foreign(markers);
+        ownFinding = markers.foreign(ownMove());
       } else if (hasMarker(state)
           && markers.isOwner(state.getMarker())
-          && moved(markers).isEmpty()) {
+          && markers.moved(ownMove()).isEmpty()) {
         if (!markers.startingWith(Markers.TAKEOVER).isEmpty()) {
           registry
               .awaitLinearizable(); // the survivors of a lost majority are not a running cluster
-          answer(markers, state);
+          Takeover.answer(markers, state);
         }
         reading = state.getRefusal().isEmpty() ? begun : null;
       } else {
@@ -115,13 +114,6 @@ public final class StoreOwnership {
     } catch (IOException | RegistryException | StatusRuntimeException e) {
       log.debug("cannot read the marker of the store", e);
     }
-  }
-
-  private static void answer(Markers markers, StoreOwner state) throws IOException {
-    if (!markers.startingWith(Markers.TAKEOVER).isEmpty() && !state.getRecovering()) {
-      log.warn("another cluster has asked to take the store over, and is refused");
-    }
-    markers.delete(Markers.TAKEOVER);
   }
 
   public Duration pollInterval() {
@@ -160,6 +152,13 @@ public final class StoreOwnership {
 
   String storeId() {
     return registry.readLocal(view -> view.store().state().getStoreId());
+  }
+
+  /** The id of this cluster's current move; empty if the registry is from a backup. */
+  String ownMove() {
+    return recorded().filter(this::hasMarker).isPresent()
+        ? registry.readLocal(view -> view.store().state().getMoveId())
+        : "";
   }
 
   /** Changes with each move and each takeover. */
@@ -212,42 +211,6 @@ public final class StoreOwnership {
     }
   }
 
-  /** Says where the cluster has gone, if it has left this store. */
-  Optional<String> moved(Markers markers) throws IOException {
-    for (String pointer : markers.startingWith(Markers.MOVED)) {
-      // The pointer is written just before a move finishes.
-      boolean finishing =
-          recorded().filter(this::hasMarker).isPresent()
-              && pointer.equals(
-                  Markers.MOVED + registry.readLocal(view -> view.store().state().getMoveId()));
-      if (!finishing) {
-        return Optional.of(
-            "the store was moved to "
-                + markers.subject(pointer)
-                + ", which may have newer VMs. Name that store in NEXT_STORE_FILE, run \"assetmanagerd store move\", and then "
-                + FIX);
-      }
-    }
-    return Optional.empty();
-  }
-
-  /** For a cluster whose marker does not count; empty if nobody else has used the store. */
-  private String foreign(Markers markers) throws IOException {
-    Optional<String> moved = moved(markers);
-    if (moved.isPresent()) {
-      return moved.get();
-    }
-    if (markers.owner().isPresent()) {
-      return "the store belongs to "
-          + markers.describe(markers.owner().get())
-          + ", and may have newer VMs. If that cluster is gone, "
-          + FIX;
-    }
-    return new NoteFiles(markers.files()).hasVms()
-        ? "the store has the VMs of an earlier cluster; " + FIX
-        : "";
-  }
-
   /**
    * Reads the markers, and marks the cluster's store if it has none. Returns the {@link #refusal},
    * or why this node has the wrong store. Blocks.
@@ -269,7 +232,7 @@ public final class StoreOwnership {
           : identity.mismatch();
     }
     if (!registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
-      ownFinding = foreign(markers);
+      ownFinding = markers.foreign(ownMove());
     } else {
       if (hasMarker(state)) {
         compare(state, markers);
@@ -306,13 +269,13 @@ public final class StoreOwnership {
   }
 
   private StoreOwner adoptIfUnused(StoreOwner old, Markers markers) throws IOException {
-    String why = foreign(markers);
+    String why = markers.foreign(ownMove());
     if (why.isEmpty()
         && old.getGeneration() > 0
         && !registry.<Boolean>readLocal(view -> view.notes().all(1).isEmpty())) {
       why =
           "the cluster was restored, but its store has no recovery records. Check the store's path, bucket and prefix. If they are right, "
-              + FIX;
+              + Markers.FIX;
     }
     return record(
         old,
@@ -344,13 +307,13 @@ public final class StoreOwnership {
     unwritten = "";
     if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
       displaced = markers.names().contains(state.getMarker());
-      record(state, state.toBuilder().clearRecovering().setRefusal(foreign(markers)), false);
+      record(state, state.toBuilder().clearRecovering().setRefusal(markers.foreign(ownMove())), false);
       return;
     }
-    answer(markers, state);
+    Takeover.answer(markers, state);
     if (!state.getRecovering()) {
       displaced = false;
-      record(state, state.toBuilder().setRefusal(moved(markers).orElse("")), false);
+      record(state, state.toBuilder().setRefusal(markers.moved(ownMove()).orElse("")), false);
     }
   }
 
@@ -388,7 +351,7 @@ public final class StoreOwnership {
             .setTakingBack(
                 isTakingBack()
                     && registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION)))
-            .setRefusal(why + "; " + FIX),
+            .setRefusal(why + "; " + Markers.FIX),
         true);
     look();
   }

@@ -10,12 +10,16 @@ import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Asks the owner of a store whether it is still running. The question is a file in the store, so
  * the clusters need neither a connection nor synchronized clocks. For one thread; blocks.
  */
 final class Takeover {
+  private static final Logger log = LoggerFactory.getLogger(Takeover.class);
+
   /** An answer that nobody came back for says nothing about the present. */
   private static final Duration ANSWER_LIFETIME = Duration.ofSeconds(10);
 
@@ -26,6 +30,14 @@ final class Takeover {
 
   Takeover(StoreOwnership ownership) {
     this.ownership = ownership;
+  }
+
+  /** The owner's side: shows that it is running. */
+  static void answer(Markers markers, StoreOwner state) throws IOException {
+    if (!markers.startingWith(Markers.TAKEOVER).isEmpty() && !state.getRecovering()) {
+      log.warn("another cluster has asked to take the store over, and is refused");
+    }
+    markers.delete(Markers.TAKEOVER);
   }
 
   /**

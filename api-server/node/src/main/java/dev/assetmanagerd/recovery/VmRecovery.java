@@ -76,7 +76,7 @@ public final class VmRecovery {
       return response.setPartsDone(NoteFiles.PARTS).build();
     }
     if (reason.isPresent() && (wrongStore || !ownership.isRecovering())) {
-      Optional<String> moved = ownership.moved(ownership.markers());
+      Optional<String> moved = ownership.markers().moved(ownership.ownMove());
       if (moved.isPresent() && !request.getIgnoreMove()) {
         throw ApiErrors.failedPrecondition(
             moved.get() + ". If that store is lost, add --ignore-move");
