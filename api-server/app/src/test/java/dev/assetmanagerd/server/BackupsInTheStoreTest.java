@@ -109,6 +109,21 @@ class BackupsInTheStoreTest extends DrillFixture {
   }
 
   @Test
+  void emptyNodeNamesTheBackupEvenIfItFirstStartedWithoutItsMount() throws Exception {
+    String last = Iterables.getLast(settledBackups());
+    Path share = copyOf(STORE);
+    restartWith(Map.of(REGISTRY, nothing(), STORE, nothing()));
+    node.awaitMarkedStore();
+
+    stopNode();
+    options.put("LOCAL_STORAGE_PATH", share.toString());
+    launchNode();
+
+    soon(() -> assertThat(node.get(node.port, "/readyz").body()).contains("wrong store"));
+    soon(() -> assertThat(ok(node.call("assetmanagerd.cluster.v1.ClusterService/GetClusterStatus", "{}")).toString()).contains("backup restore store://" + last));
+  }
+
+  @Test
   void backupsFollowAMove() throws Exception {
     Path target = nothing();
     moveNextTo(target);

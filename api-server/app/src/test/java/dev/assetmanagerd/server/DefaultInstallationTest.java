@@ -150,8 +150,13 @@ class DefaultInstallationTest {
           .hasMessageContaining("unavailable");
     }
 
-    soon(() -> run("cluster transfer --to " + id(wrong)));
-    soon(() -> assertThatThrownBy(() -> run("store repair")).hasMessageContaining("still in use"));
+    soon(
+        () -> {
+          run("cluster transfer --to " + id(wrong));
+          assertThatThrownBy(() -> run("store repair")).hasMessageContaining("still in use");
+        });
+    // This needs a leader with the right store.
+    soon(() -> assertThat(run("store repair")).contains("the blobs of all assets"));
     soon(() -> VmFixture.begin(host, "web", "one"));
     VmFixture.pause(host, "one", "saved");
     HostFixture.ok(VmFixture.call(host, "Save", "web", VmFixture.PAUSED + VmFixture.RELEASE));

@@ -38,6 +38,8 @@ class WrongStoreTest extends DrillFixture {
     assertThatThrownBy(() -> node.run("cluster", "upgrade-check"))
         .hasMessageContaining("but was: 5");
     assertThat(doctor(empty)).contains("wrong store");
+    assertThat(ok(node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{\"dryRun\": true}")).get("damaged").toString())
+        .contains("kernel");
     assertThat(files(empty)).isEmpty();
 
     ok(node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{}"));
@@ -61,6 +63,7 @@ class WrongStoreTest extends DrillFixture {
     assertRefused(foreign, "it belongs to another cluster");
     assertThatThrownBy(() -> node.run("store", "repair")).hasMessageContaining("vm recover");
 
+    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run")).hasMessageContaining("vm recover");
     recover("");
     upload("accepted", 100);
   }
@@ -91,6 +94,31 @@ class WrongStoreTest extends DrillFixture {
 
     upload("first", 100);
     assertThat(blob(asset("first"))).exists();
+  }
+
+  @Test
+  void uploadRightAfterAnUnmountIsRefused() throws Exception {
+    node.awaitMarkedStore();
+    Path share = Files.move(live(STORE), nothing().resolve("share"));
+    // An earlier start without the mount has left this in the mount point.
+    Files.createDirectories(live(STORE).resolve(".staging"));
+
+    assertThatThrownBy(() -> upload("refused", 100)).hasMessageContaining("unavailable");
+
+    Files.move(live(STORE), nothing().resolve("mount-point"));
+    Files.move(share, live(STORE));
+    upload("accepted", 100);
+  }
+
+  @Test
+  void newClusterStoresNothingInAnotherClustersStore() throws Exception {
+    Path foreign = nothing();
+    markAsForeign(foreign);
+    restartWith(Map.of(REGISTRY, nothing(), STORE, foreign));
+
+    assertThatThrownBy(() -> upload("refused", 100)).hasMessageContaining("unavailable");
+
+    soon(() -> assertThat(files(live(STORE))).containsExactly(live(STORE).resolve(OTHER_MARKER)));
   }
 
   @Test
@@ -142,7 +170,6 @@ class WrongStoreTest extends DrillFixture {
         () ->
             assertThatThrownBy(() -> node.run("gc", "sweep", "--min-age=1s"))
                 .hasMessageContaining(reason));
-    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run")).hasMessageContaining(reason);
     assertThatThrownBy(() -> upload("refused", 100)).hasMessageContaining("unavailable");
     assertThat(recover(", 'dryRun': true")).isEmpty();
     assertThat(files(store)).isEqualTo(before);

@@ -112,16 +112,16 @@ record StoreCheck(
 
   private MissingBlobs.Found check(long term, List<Asset> some, boolean records)
       throws IOException {
-    if (records) {
-      for (Asset asset : some) {
-        restoreManifest(asset);
-        restoreFromCopy(asset);
-      }
+    if (!records) {
+      // A dry run has not adopted an empty store, but shows what a repair would find there.
+      return new MissingBlobs(node.registry(), backend, vms.ownership().identity().uncheckedReader()).find(some);
+    }
+    for (Asset asset : some) {
+      restoreManifest(asset);
+      restoreFromCopy(asset);
     }
     MissingBlobs.Found found = missing.find(some);
-    if (records) {
-      missing.record(term, found, () -> {});
-    }
+    missing.record(term, found, () -> {});
     return found;
   }
 

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.move;
 
+import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.recovery.StoreIdentity;
@@ -114,6 +115,11 @@ public final class CurrentStore implements BlobStore, BlobParts {
 
   private Store storeFor(Path staged) throws IOException {
     try {
+      // An unmount replaces a directory at any time. If that happens after this check, the staged
+      // file disappears with it.
+      if (identity.isPresent() && stores.last().backend() != StorageBackend.STORAGE_BACKEND_S3) {
+        identity.get().check();
+      }
       return forWriting();
     } catch (IOException | RuntimeException e) {
       steps().runAction("delete a file", () -> DurableFiles.discard(staged));

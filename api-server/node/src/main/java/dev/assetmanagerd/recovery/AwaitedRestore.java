@@ -39,7 +39,13 @@ public final class AwaitedRestore implements ServerInterceptor {
 
   /** Call it before the node listens. */
   public void watch(NodeContext node, StoreOwnership ownership) {
-    onForeignStore = () -> ownership.mayRefuse() && ownership.generation() == 0;
+    // The second case is a new cluster that first started without its mount, and marked that.
+    onForeignStore =
+        () ->
+            (ownership.mayRefuse() && ownership.generation() == 0)
+                || (ownership.identity().mismatch().isPresent()
+                    && node.registry().<Boolean>readLocal(AwaitedRestore::isEmpty));
+    ownership.identity().refuseWritesDuring(this::notice);
     Runnable update = () -> update(node.registry(), ownership);
     update.run();
     Threads.repeat(node.threads(Threads.timer("awaited-restore")), INTERVAL, INTERVAL, update);
@@ -58,7 +64,7 @@ public final class AwaitedRestore implements ServerInterceptor {
             StoredBackup.newest(files).map(last -> moved ? StoredBackup.NEWEST : last.url());
         // Earlier releases wrote no such backups, and let a cluster serve images without a
         // recovery.
-        if (backup.isPresent() || registry.<Boolean>readLocal(AwaitedRestore::isEmpty)) {
+        if (backup.isPresent() || (ownership.generation() == 0 && registry.<Boolean>readLocal(AwaitedRestore::isEmpty))) {
           advice =
               Optional.of(
                   "this cluster is new, but its store holds the data of another. If that cluster is lost, stop all nodes, empty their DATA_DIR, and run \"assetmanagerd backup restore "

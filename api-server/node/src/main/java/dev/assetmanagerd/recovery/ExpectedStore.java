@@ -42,6 +42,13 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
   public Optional<String> mismatch(BlobStore store) throws IOException {
     Markers found = Markers.read(store.files());
     Optional<String> owner = found.owner();
+    if (found.hasAny(markers) && !found.isVerified() && !blobs.isEmpty() && countBlobs(store) == 0) {
+      return Optional.of(
+          "wrong store: an earlier release has marked it, but it lacks this cluster's blobs."
+              + ADVICE
+              + "If it has really lost them, "
+              + Markers.FIX);
+    }
     if (found.hasAny(markers) || ((markers.isEmpty() || owner.isEmpty()) && hasBlobs(store))) {
       return Optional.empty();
     }
@@ -59,6 +66,11 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
 
   /** A store that should have a marker must have every blob, or it could be an outdated copy. */
   private boolean hasBlobs(BlobStore store) throws IOException {
+    int present = countBlobs(store);
+    return markers.isEmpty() ? 2 * present >= blobs.size() : present > 0 && present == blobs.size();
+  }
+
+  private int countBlobs(BlobStore store) throws IOException {
     int present = 0;
     for (String location : blobs) {
       try {
@@ -67,6 +79,6 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
         // A directory or a bad link at that location is not the blob.
       }
     }
-    return markers.isEmpty() ? 2 * present >= blobs.size() : present > 0 && present == blobs.size();
+    return present;
   }
 }

@@ -8,6 +8,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One listing of {@code .notes/owner/}, whose files say who may use a store. This is stored format:
@@ -17,12 +19,16 @@ import java.util.UUID;
  *   <li>{@code takeover-TOKEN} asks whether the owner is running. The owner answers by deleting it,
  *       which also works in a full store.
  *   <li>{@code moved-ID} says that the cluster has moved to another store.
+ *   <li>{@code MARKER.verified} as a marker's own name, or the file {@code verified-MARKER}, says that
+ *       the store's identity was checked. Release 0.2.0 copied its marker into any empty store.
  * </ul>
  */
 record Markers(StoreFiles files, List<String> names) {
   static final String DIRECTORY = ".notes/owner/";
   static final String TAKEOVER = "takeover-";
   static final String MOVED = "moved-";
+  private static final String VERIFIED = "verified-";
+  private static final Logger log = LoggerFactory.getLogger(Markers.class);
   static final String FIX = "run \"assetmanagerd vm recover\"";
 
   static Markers read(StoreFiles files) throws IOException {
@@ -32,7 +38,7 @@ record Markers(StoreFiles files, List<String> names) {
   }
 
   static String newMarker(int generation) {
-    return "%06d-%s".formatted(generation, UUID.randomUUID());
+    return "%06d-%s.verified".formatted(generation, UUID.randomUUID());
   }
 
   static int generationOf(String marker) {
@@ -50,6 +56,21 @@ record Markers(StoreFiles files, List<String> names) {
 
   boolean hasAny(List<String> markers) {
     return markers.stream().anyMatch(names::contains);
+  }
+
+  boolean isVerified() {
+    return names.stream().anyMatch(name -> name.endsWith(".verified") || name.startsWith(VERIFIED));
+  }
+
+  /** Call it for the right store. A failure must not stop the deletions that free a full one. */
+  void markVerified(String marker) {
+    try {
+      if (!isVerified()) {
+        put(VERIFIED + marker, marker, "This store had the blobs of that owner. Keep this file.");
+      }
+    } catch (IOException e) {
+      log.debug("cannot mark the store as verified", e);
+    }
   }
 
   List<String> startingWith(String prefix) {

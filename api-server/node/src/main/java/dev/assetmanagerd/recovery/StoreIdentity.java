@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import io.grpc.StatusRuntimeException;
@@ -43,6 +44,7 @@ public final class StoreIdentity {
   private final Supplier<List<String>> workingMembers;
   private volatile @Nullable Verdict verdict;
   private volatile boolean unreachable;
+  private volatile Supplier<Optional<String>> awaitedRestore = Optional::empty;
 
   /**
    * @param store does not itself ask this object
@@ -104,6 +106,17 @@ public final class StoreIdentity {
         || !last.markers().equals(expectedMarkers())) {
       require(check());
     }
+    require(awaitedRestore.get());
+  }
+
+  /** A new cluster expects no particular store, but the store's owner would delete its uploads. */
+  void refuseWritesDuring(Supplier<Optional<String>> awaitedRestore) {
+    this.awaitedRestore = awaitedRestore;
+  }
+
+  /** Reads the store even if it is the wrong one. */
+  public BlobReader uncheckedReader() {
+    return store;
   }
 
   private static void require(Optional<String> mismatch) throws IOException {
@@ -114,7 +127,7 @@ public final class StoreIdentity {
 
   /** Examines the store now, and returns the {@link #mismatch}. Blocks. */
   @CanIgnoreReturnValue
-  Optional<String> check() throws IOException {
+  public Optional<String> check() throws IOException {
     Verdict now = examine(false);
     if (!now.confirmed()) {
       registry.awaitLinearizable();

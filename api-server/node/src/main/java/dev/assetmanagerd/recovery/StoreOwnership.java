@@ -100,6 +100,7 @@ public final class StoreOwnership {
         ownFinding = markers.foreign(ownMove());
       } else if (hasMarker(state)
           && markers.isOwner(state.getMarker())
+          && markers.isVerified()
           && markers.moved(ownMove()).isEmpty()) {
         if (!markers.startingWith(Markers.TAKEOVER).isEmpty()) {
           registry
@@ -249,10 +250,13 @@ public final class StoreOwnership {
   synchronized void adoptIfEmpty(boolean dryRun) throws IOException {
     Optional<String> mismatch = identity.check();
     if (mismatch.isPresent()) {
-      if (dryRun || markers().owner().isPresent()) {
+      if (markers().owner().isPresent()) {
         throw ApiErrors.failedPrecondition(mismatch.get());
       }
       identity.requireAdoptable();
+      if (dryRun) {
+        return;
+      }
       if (registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
         adopt(recorded().orElse(StoreOwner.getDefaultInstance()));
       } else {
@@ -311,6 +315,7 @@ public final class StoreOwnership {
       return;
     }
     Takeover.answer(markers, state);
+    markers.markVerified(state.getMarker());
     if (!state.getRecovering()) {
       displaced = false;
       record(state, state.toBuilder().setRefusal(markers.moved(ownMove()).orElse("")), false);

@@ -86,7 +86,7 @@ public final class VmRecovery {
         Await.pauseUninterruptibly(Comparators.min(wait, ANSWER_POLL));
         return response.setWaitingSeconds((int) Math.max(1, wait.toSeconds())).build();
       }
-      if (ownership.generation() == 0 && request.getPartsDone() == 0) {
+      if ((wrongStore || ownership.generation() == 0) && request.getPartsDone() == 0) {
         StoredBackup.newest(ownership.markers().files())
             .ifPresent(
                 backup ->

@@ -147,6 +147,7 @@ record NodeFeatures(
     var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
     StoreIdentity identity = blobs.guard(node, members::othersWithStore);
     resources.storeHealth().watch(node, members);
+    resources.storeHealth().resignOnWrongStore(node, members, member.local());
     NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
     LocalCopies copies =
         stores.addTo(cache.copies(new PeerBlobs(member.links(), System::nanoTime)));

@@ -1,8 +1,12 @@
 package dev.assetmanagerd.server.health;
 
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.move.CurrentStore;
 import java.time.Duration;
 import java.util.Optional;
@@ -14,6 +18,7 @@ import java.util.Optional;
  */
 public final class StoreHealth {
   private static final Duration INTERVAL = Duration.ofSeconds(1);
+  private static final Duration RESIGN_AFTER = Duration.ofSeconds(5);
 
   private final CurrentStore store;
   private final BlobStoreProbe probe;
@@ -31,6 +36,26 @@ public final class StoreHealth {
         INTERVAL,
         INTERVAL,
         () -> othersReachIt = probe.problem().isPresent() && !members.othersWithStore().isEmpty());
+  }
+
+  /** Pulls, backups and deletions need the leader's store, so a node with the wrong one resigns. */
+  public void resignOnWrongStore(NodeContext node, MemberStatuses members, LocalNode local) {
+    node.leaderJob("store-resignation", Schedule.every(RESIGN_AFTER).firstAfter(RESIGN_AFTER))
+        .interruptAtClose()
+        .start(
+            term -> {
+              if (store.mismatch().isEmpty()) {
+                return;
+              }
+              // A member that does not vote is refused, and then the next one is asked.
+              for (String member : members.othersWithStore()) {
+                var transfer =
+                    local.handOverLeadership(Optional.of(member), Deadlines.after(RESIGN_AFTER));
+                if (Await.failure(transfer, RESIGN_AFTER).isEmpty()) {
+                  return;
+                }
+              }
+            });
   }
 
   /** Why this node cannot use the store; empty if it can. Does not block. */

@@ -1,0 +1,30 @@
+package dev.assetmanagerd.recovery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ExpectedStoreTest {
+  @Test
+  void markerOfAnEarlierReleaseNeedsABlobUntilItIsVerified(@TempDir Path root) throws IOException {
+    String marker = "000001-old";
+    BlobStore store = SharedDirectoryBlobStore.open(root, "n1");
+    ExpectedStore expected = new ExpectedStore(List.of(marker), List.of("one", "two"));
+    Markers.read(store.files()).put(marker, "this cluster", "");
+    assertThat(expected.mismatch(store).orElseThrow()).contains("wrong store");
+
+    Path blob = Files.writeString(root.resolve("one"), "an image");
+    assertThat(expected.mismatch(store)).isEmpty();
+
+    Markers.read(store.files()).markVerified(marker);
+    Files.delete(blob);
+    assertThat(expected.mismatch(store)).isEmpty();
+  }
+}
