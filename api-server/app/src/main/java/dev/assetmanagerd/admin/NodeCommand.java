@@ -148,7 +148,9 @@ final class NodeCommand implements Runnable {
       Optional<String> owner = new NoteFiles(files).owner().map("the store belongs to "::concat);
       Optional<String> objection = own ? OwnStore.mismatch(config) : owner;
       out().println(objection.or(() -> owner).orElse("no cluster has marked the store"));
-      StoredBackup.list(files).forEach(backup -> out().println("backup: " + backup.url()));
+      for (StoredBackup backup : StoredBackup.list(files)) {
+ out().println("backup: " + backup.url() + (backup.precedesRollback(files) ? " (before a rollback)" : ""));
+}
       out().flush();
       return objection.isEmpty();
     }

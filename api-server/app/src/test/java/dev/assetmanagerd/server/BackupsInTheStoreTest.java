@@ -124,6 +124,24 @@ class BackupsInTheStoreTest extends DrillFixture {
   }
 
   @Test
+  void backupFromBeforeARollbackIsTheNewestUntilAnImageChangesAndIsNeverPruned() throws Exception {
+    Path early = copyOf(REGISTRY);
+    for (int i = 0; i < 5; i++) {
+      upload("lost-" + i, 100 + i);
+    }
+    String complete = Iterables.getLast(settledBackups());
+
+    restartWith(Map.of(REGISTRY, early));
+    assertThat(settledBackups()).endsWith(complete);
+
+    for (int i = 0; i < 5; i++) {
+      upload("new-" + i, 200 + i);
+      assertThat(settledBackups()).contains(complete).last().isNotEqualTo(complete);
+    }
+    assertThat(settledBackups()).hasSize(6);
+  }
+
+  @Test
   void backupsFollowAMove() throws Exception {
     Path target = nothing();
     moveNextTo(target);

@@ -48,12 +48,17 @@ final class StoreBackups implements LeaderJob {
           + StoredBackup.NEWEST
           + "\n";
 
+  /** The registry when a term began. Later writes raise the index, which would hide a rollback. */
+  private record TermStart(long term, long index, String images) {}
+
   private final NodeContext node;
   private final StoreOwnership ownership;
   private final BlobStore store;
   private final Supplier<BackupPlace> places;
   private final BackupMaker maker;
   private Deadline next = Deadlines.after(Duration.ZERO);
+  private TermStart start = new TermStart(0, 0, "");
+  private long comparedTerm;
   private volatile long upToDateSeconds;
 
   /**
@@ -73,7 +78,7 @@ final class StoreBackups implements LeaderJob {
   }
 
   void start() {
-    node.leaderJob("store-backups", Schedule.every(checkInterval()).firstAfter(checkInterval()))
+    node.leaderJob("store-backups", Schedule.every(checkInterval()))
         .interruptAtClose()
         .start(this);
   }
@@ -89,7 +94,14 @@ final class StoreBackups implements LeaderJob {
 
   @Override
   public void run(long term) {
-    if (!next.isExpired() || ownership.generation() == 0) {
+    if (ownership.generation() == 0) {
+      return;
+    }
+    if (start.term() != term) {
+      start = node.registry().readLocal(view -> new TermStart(term, view.applied().index(), Fingerprint.of(view).images()));
+      return; // clients are reconnecting
+    }
+    if (!next.isExpired()) {
       return;
     }
     Instant begun = node.clock().instant();
@@ -99,6 +111,10 @@ final class StoreBackups implements LeaderJob {
         return;
       }
       Optional<StoredBackup> newest = StoredBackup.newest(store.files());
+      if (comparedTerm != term && newest.isPresent()) {
+        keepIfAhead(newest.get());
+      }
+      comparedTerm = term;
       Stopwatch work = Stopwatch.createStarted();
       if (isDue(newest)) {
         pause = checkInterval().multipliedBy(CHECKS_PER_BACKUP);
@@ -115,13 +131,27 @@ final class StoreBackups implements LeaderJob {
     }
   }
 
-  private boolean isDue(Optional<StoredBackup> newest) {
+  private void keepIfAhead(StoredBackup backup) throws IOException {
+    if (backup.generation() == ownership.generation()
+        && backup.index() > start.index()
+        && !backup.precedesRollback(store.files())) {
+      log.error("the registry was rolled back; the backup {} is newer, and stays until you delete it", backup.url());
+      ownership.keepOrphans(true);
+      store.files().put(backup.rollbackFile(), start.images().getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
+  private boolean isDue(Optional<StoredBackup> newest) throws IOException {
     StoredBackup own =
         newest.filter(backup -> backup.generation() == ownership.generation()).orElse(null);
     if (own == null) {
       return node.registry().readLocal(view -> view.counts().assets() > 0);
     }
     Fingerprint now = node.registry().readLocal(Fingerprint::of);
+    if (own.precedesRollback(store.files())) {
+      // Until an image changes, a new backup would only hide the better one.
+      return !now.images().equals(new String(store.files().read(own.rollbackFile()), StandardCharsets.UTF_8));
+    }
     Duration age = Duration.between(own.madeAt(), node.clock().instant()).abs();
     return !now.images().equals(own.content().images())
         || (!now.equals(own.content()) && age.compareTo(USAGE_INTERVAL) >= 0);
@@ -141,19 +171,19 @@ final class StoreBackups implements LeaderJob {
       maker.makeUnlisted(
           place,
           copy ->
-              new StoredBackup(generation, number, node.clock().instant(), Fingerprint.of(copy))
+              new StoredBackup(generation, number, copy.applied().index(), node.clock().instant(), Fingerprint.of(copy))
                   .name());
     }
     ownership.require();
     prune(files, generation);
   }
 
-  /** The last backup of each earlier owner stays, because this cluster may not have its images. */
+  /** The last backup before each takeover or rollback stays, because this cluster may not have its images. */
   private static void prune(StoreFiles files, int generation) throws IOException {
     Map<Integer, Integer> seen = new HashMap<>();
     for (StoredBackup backup : Lists.reverse(StoredBackup.list(files))) {
       if (seen.merge(backup.generation(), 1, Integer::sum)
-          > (backup.generation() < generation ? 1 : KEEP)) {
+          > (backup.generation() < generation ? 1 : KEEP) && !backup.precedesRollback(files)) {
         files.delete(StoredBackup.DIRECTORY + "/" + backup.name());
       }
     }

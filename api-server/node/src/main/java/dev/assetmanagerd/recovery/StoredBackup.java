@@ -20,8 +20,9 @@ import java.util.regex.Pattern;
  *
  * @param generation of the store's owner that made it
  * @param number counts the backups of the store
+ * @param index of the last log entry that it contains
  */
-public record StoredBackup(int generation, long number, Instant madeAt, Fingerprint content) {
+public record StoredBackup(int generation, long number, long index, Instant madeAt, Fingerprint content) {
   public static final String DIRECTORY = ".notes/backups";
   public static final String SCHEME = "store://";
   public static final String NEWEST = SCHEME + "newest";
@@ -30,7 +31,7 @@ public record StoredBackup(int generation, long number, Instant madeAt, Fingerpr
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final Pattern FILE =
       Pattern.compile(
-          Pattern.quote(DIRECTORY) + "/(\\d{6})-(\\d{9})-(\\w+)-(\\w+)-(\\w+)\\.tar\\.gz");
+          Pattern.quote(DIRECTORY) + "/(\\d{6})-(\\d{9})-(\\w+)-(\\w+)-(\\w+)-(\\d{1,18})\\.tar\\.gz");
 
   /** The backups in a store, oldest first. */
   public static List<StoredBackup> list(StoreFiles files) throws IOException {
@@ -59,6 +60,7 @@ public record StoredBackup(int generation, long number, Instant madeAt, Fingerpr
               new StoredBackup(
                   Integer.parseInt(parts.group(1)),
                   Long.parseLong(parts.group(2)),
+ Long.parseLong(parts.group(6)),
                   TIME.parse(parts.group(3), Instant::from),
                   new Fingerprint(parts.group(4), parts.group(5))))
           : Optional.empty();
@@ -70,12 +72,25 @@ public record StoredBackup(int generation, long number, Instant madeAt, Fingerpr
   public String name() {
     return String.format(
         Locale.ROOT,
-        "%06d-%09d-%s-%s-%s.tar.gz",
+        "%06d-%09d-%s-%s-%s-%d.tar.gz",
         generation,
         number,
         TIME.format(madeAt),
         content.images(),
-        content.usage());
+        content.usage(), index);
+  }
+
+  /**
+   * This file exists if the registry was rolled back to before this backup. It holds the fingerprint
+   * of the images after the rollback.
+   */
+  public String rollbackFile() {
+    return DIRECTORY + "/" + name() + ".rolled-back";
+  }
+
+  /** Whether it may have images that later backups lack, although nobody deleted them. */
+  public boolean precedesRollback(StoreFiles files) throws IOException {
+    return !files.list(rollbackFile()).isEmpty();
   }
 
   /** What {@code backup restore} and {@code backup verify} accept. */
