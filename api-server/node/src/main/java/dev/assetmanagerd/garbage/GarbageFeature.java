@@ -80,7 +80,7 @@ public final class GarbageFeature {
         new OrphanSweep(
             node,
             options,
-            new OrphanBlobs(registry, backend, blobs, reaper::wake, node.failPoints()),
+            new OrphanBlobs(registry, backend, blobs, new OwnUploads(node, options), reaper::wake, node.failPoints()),
             missing,
             blobs,
             partSweep,

@@ -40,6 +40,7 @@ final class OrphanBlobs {
   private final RegistryAccess registry;
   private final Supplier<StorageBackend> backend;
   private final BlobLister lister;
+  private final OwnUploads uploads;
   private final Runnable wakeReaper;
   private final FailPoints failPoints;
   private final Stopwatch uptime = Stopwatch.createStarted();
@@ -49,11 +50,13 @@ final class OrphanBlobs {
       RegistryAccess registry,
       Supplier<StorageBackend> backend,
       BlobLister lister,
+      OwnUploads uploads,
       Runnable wakeReaper,
       FailPoints failPoints) {
     this.registry = registry;
     this.backend = backend;
     this.lister = lister;
+    this.uploads = uploads;
     this.wakeReaper = wakeReaper;
     this.failPoints = failPoints;
   }
@@ -63,9 +66,9 @@ final class OrphanBlobs {
    *
    * @param orphans sizes by location; not complete if there are too many
    * @param listed number of blobs in the store, of any age
-   * @param unexplained the orphans that were written before this process started, except the
-   *     uploads of VMs. The registry may have had their records, and lost them in a rollback too
-   *     short to detect
+   * @param unexplained the orphans that may still be needed: all but the saves of VMs, and uploads
+   * that were abandoned while this process ran. An earlier one may have lost its record in a
+   * rollback too short to detect
    */
   record Found(Map<String, Long> orphans, long listed, Set<String> unexplained) {}
 
@@ -170,7 +173,7 @@ final class OrphanBlobs {
     private void addOrphan(BlobStat blob) {
       orphans.put(blob.location(), blob.sizeBytes());
       String checksum = Sha256.ofLocation(blob.location()).orElseThrow().hex();
-      if (blob.lastModified().isBefore(started)
+      if ((blob.lastModified().isBefore(started) || !uploads.contains(blob.location()))
           && !registry.<Boolean>readLocal(view -> view.erasures().isFormer(checksum))) {
         unexplained.add(blob.location());
       }

@@ -237,7 +237,7 @@ final class OrphanSweep {
     if (found.orphans().keySet().removeAll(found.unexplained())) {
       refused.increment();
       log.warn(
-          "SWEEP REFUSED for {} blobs without a record that were written before this node started."
+          "SWEEP REFUSED for {} blobs without a record that were copied into the store, or written before this node started."
               + " They may be from a migration, or uploads that a rollback has lost; if they are garbage, run gc sweep",
           all - found.orphans().size());
     }

@@ -273,18 +273,28 @@ class SweepingTest {
   }
 
   @Test
-  void scheduledSweepDeletesOnlyOrphansThatWereWrittenWhileTheNodeRan() {
+  void scheduledSweepDeletesOnlyUploadsThatWereAbandonedWhileTheNodeRan() {
     service.close();
     String lostByRollback = plant(98, "", Duration.ofMinutes(1));
     start(Map.of("GC_SWEEP_INTERVAL", "200ms", "GC_ORPHAN_AGE", "1s"));
     upload(3);
     String copiedWithItsTime = plant(97, "", Duration.ofDays(10));
+    String copiedJustNow = plant(96, "", Duration.ZERO);
     String abandoned = plant(99, "", Duration.ZERO);
+    ReserveBlob.Builder reservation =
+        ReserveBlob.newBuilder()
+            .setReservationId("abandoned")
+            .setBackend(StorageBackend.STORAGE_BACKEND_LOCAL)
+            .setChecksum(sha256(bytes(100, 99)))
+            .setSizeBytes(100)
+            .setTtlMillis(1);
+    service.registry.propose(Command.newBuilder().setReserveBlob(reservation).build(), Deadline.after(1, TimeUnit.MINUTES)).join();
+    service.registry.pass(Duration.ofSeconds(1));
 
     await().untilAsserted(() -> assertThat(service.filesInStore()).doesNotContain(abandoned));
     service.module.runLeaderJobs();
 
-    assertThat(service.filesInStore()).contains(lostByRollback, copiedWithItsTime);
+    assertThat(service.filesInStore()).contains(lostByRollback, copiedWithItsTime, copiedJustNow);
     assertThat(service.module.metric("assetmanager_sweeps_refused")).isPositive();
   }
 

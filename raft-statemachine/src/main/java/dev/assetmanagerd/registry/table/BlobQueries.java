@@ -78,6 +78,11 @@ public final class BlobQueries {
         "SELECT count(*) FROM blob_tombstones INDEXED BY blobs_condemned WHERE state = 1");
   }
 
+  /** The locations of all reservations, including expired ones that have not been dropped yet. */
+  public List<String> reservedLocations() {
+    return sql.list("SELECT DISTINCT location FROM blob_reservations", row -> row.text(1));
+  }
+
   /** A reservation that has not expired. */
   public Optional<BlobRows.Reservation> reservation(String id) {
     return blobs.reservation(id).filter(found -> found.live(clockMillis));
