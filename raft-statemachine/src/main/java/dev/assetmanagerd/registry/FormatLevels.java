@@ -96,6 +96,9 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, Feature.VMS.level());
     }
+    if (command.getTendBackups().getSpareThrough() != 0) {
+      kind = Math.max(kind, Feature.SPARED_BLOBS.level());
+    }
     if (command.getMarkDeleting().getKeepKernels()) {
       kind = Math.max(kind, Feature.KEPT_KERNELS.level());
     }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.SetAsideName;
 import java.io.IOException;
@@ -64,6 +65,27 @@ class DeletionDrillsTest extends DrillFixture {
 
     assertThat(secret).doesNotExist();
     assertThat(ofOther).exists();
+  }
+
+  @Test
+  void endOfABackupAfterARollbackSparesAnImageThatWasUploadedAgain() throws Exception {
+    Path file = Files.writeString(nothing().resolve("image"), "uploaded twice");
+    String[] upload = {"asset", "upload", "--id=twice", "--type=disk-image", file.toString()};
+    node.run(upload);
+    Path blob = blob(asset("twice"));
+    node.run("backup", "create", "--to=" + nothing().resolve("backup.tar.gz"));
+    node.run("asset", "delete", "twice", "--now");
+    options.putAll(Map.of("GC_ENABLED", "false", "BACKUP_INTERVAL", "10s"));
+    Path early = copyOf(REGISTRY);
+    soon(() -> node.run(upload));
+    restartWith(Map.of(REGISTRY, early));
+
+    node.run("backup", "forget", ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder()).getBackups(0).getId());
+
+    soon(() -> assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json")).contains(String.valueOf(blob.getFileName())));
+    assertThat(blob).hasContent("uploaded twice");
+    node.run("gc", "sweep", "--min-age=1s");
+    soon(() -> assertThat(blob).doesNotExist());
   }
 
   @Test

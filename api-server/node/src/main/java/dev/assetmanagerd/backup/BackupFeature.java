@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -33,6 +34,7 @@ public final class BackupFeature {
    * @param inStore opens the place in the blob store; empty if no backups are kept there
    * @param copier writes a consistent copy of this node's registry
    * @param blobs the cluster's blob store
+   * @param inDoubt whether the registry may be outdated
    * @throws IOException if files of an earlier process cannot be removed
    */
   public static void start(
@@ -43,6 +45,7 @@ public final class BackupFeature {
       Function<Path, LogPosition> copier,
       BlobStore blobs,
       StoreOwnership ownership,
+      BooleanSupplier inDoubt,
       AwaitedRestore restore)
       throws IOException {
     place.ifPresent(node::closeAtStop);
@@ -51,7 +54,7 @@ public final class BackupFeature {
     BackupRegistry registry = new BackupRegistry(node.registry(), options.lineage());
     BackupMaker maker =
         new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
-    BackupRetention retention = new BackupRetention(options.keep(), place, registry, maker, meters);
+    BackupRetention retention = new BackupRetention(options.keep(), place, registry, maker, inDoubt, meters);
     Optional<StoreBackups> defaults =
         inStore.map(places -> new StoreBackups(node, ownership, blobs, places, maker));
     defaults.ifPresent(StoreBackups::start);

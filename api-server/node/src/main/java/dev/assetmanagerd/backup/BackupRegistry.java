@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.ForgetBackup;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TendBackups;
+import dev.assetmanagerd.registry.model.Feature;
 import io.grpc.Context;
 import java.time.Duration;
 import java.util.List;
@@ -35,6 +36,7 @@ final class BackupRegistry {
 
   private final RegistryAccess registry;
   private final String lineage;
+  private long keptAtStart = -1;
 
   BackupRegistry(RegistryAccess registry, String lineage) {
     this.registry = registry;
@@ -94,11 +96,22 @@ final class BackupRegistry {
             OptionalLong.empty());
   }
 
-  BackupsTended tend(long term) {
+  /**
+   * After a rollback or a restore, an image that is kept only for backups may have been uploaded
+   * again. Both need a restart, so only blobs that were kept at the first call are spared. For one
+   * thread.
+   *
+   * @param inDoubt whether the registry may be outdated
+   */
+  BackupsTended tend(long term, boolean inDoubt) {
+    if (keptAtStart < 0) {
+      keptAtStart = registry.readLocal(view -> view.blobs().lastKeepingBackup());
+    }
+    long spared = inDoubt && Feature.SPARED_BLOBS.isIn(formatLevel()) ? keptAtStart : 0;
     return propose(
             Command.newBuilder()
                 .setTendBackups(
-                    TendBackups.newBuilder().setLimit(TENDED_AT_A_TIME).setLineage(lineage)),
+                    TendBackups.newBuilder().setLimit(TENDED_AT_A_TIME).setLineage(lineage).setSpareThrough(spared)),
             OptionalLong.of(term))
         .getBackupsTended();
   }
@@ -109,7 +122,11 @@ final class BackupRegistry {
   }
 
   boolean anythingToTend() {
-    return registry.readLocal(view -> view.backupsToTend());
+    boolean any = registry.readLocal(view -> view.backupsToTend());
+    if (!any) {
+      keptAtStart = 0;
+    }
+    return any;
   }
 
   long clusterTimeMillis() {

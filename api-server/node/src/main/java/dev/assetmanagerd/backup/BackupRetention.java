@@ -36,6 +36,7 @@ final class BackupRetention {
   private final Optional<BackupPlace> place;
   private final BackupRegistry registry;
   private final BackupMaker maker;
+  private final BooleanSupplier inDoubt;
   private final AtomicDouble filesMissing;
 
   /** Ids of backups whose files were missing at the last check. They have been logged. */
@@ -46,7 +47,9 @@ final class BackupRetention {
       Optional<BackupPlace> place,
       BackupRegistry registry,
       BackupMaker maker,
+      BooleanSupplier inDoubt,
       Meters meters) {
+    this.inDoubt = inDoubt;
     this.keep = keep;
     this.place = place;
     this.registry = registry;
@@ -77,7 +80,7 @@ final class BackupRetention {
   private void tend(long term, BooleanSupplier leads) {
     boolean more = true;
     while (more && leads.getAsBoolean()) {
-      BackupsTended tended = registry.tend(term);
+      BackupsTended tended = registry.tend(term, inDoubt.getAsBoolean());
       tended.getBackupIdsList().forEach(id -> log.info("backup {} has expired", id));
       if (tended.getReleasedBlobs() > 0) {
         log.info(

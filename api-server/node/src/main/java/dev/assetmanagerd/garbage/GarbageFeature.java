@@ -22,6 +22,7 @@ import dev.assetmanagerd.storage.blob.BlobStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
@@ -50,15 +51,7 @@ public final class GarbageFeature {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
-    // A short rollback cannot be detected, so the guide has operators turn collection off after
-    // any.
-    ExpiredAssets expired =
-        new ExpiredAssets(
-            node,
-            () ->
-                !options.enabled()
-                    || !notes.reconciler().isCurrent()
-                    || notes.ownership().keepsOrphans());
+    ExpiredAssets expired = new ExpiredAssets(node, inDoubt(options, notes));
     this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
     reaper.start(
         new Reaper(
@@ -116,6 +109,14 @@ public final class GarbageFeature {
       node.leaderJob("upload-sweeper", Schedule.spread(PART_SWEEP_INTERVAL))
           .start(asOwner.apply(partSweep::runOnSchedule));
     }
+  }
+
+  /**
+   * Whether the registry may be outdated. A short rollback cannot be detected, so the guide has
+   * operators turn collection off after any.
+   */
+  public static BooleanSupplier inDoubt(GarbageOptions options, VmNotes notes) {
+    return () -> !options.enabled() || !notes.reconciler().isCurrent() || notes.ownership().keepsOrphans();
   }
 
   /** Collects on request. Blocks until it is done or the deadline has passed. */

@@ -45,6 +45,7 @@ import dev.assetmanagerd.fleet.Fleet;
 import dev.assetmanagerd.fleet.NodeBlobs;
 import dev.assetmanagerd.fleet.PrefetchFeature;
 import dev.assetmanagerd.fleet.SlowFetches;
+import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
 import dev.assetmanagerd.guard.RegistryOrders;
 import dev.assetmanagerd.guard.RevocationService;
@@ -71,6 +72,7 @@ import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
@@ -212,7 +214,7 @@ record NodeFeatures(
                 new SlowFetches(node, forAssets.assets().files(), assets.fetchTimeout()),
                 prefetcher::expects)));
     cache.scrub(node, config, assets, blobs, copies);
-    startBackups(node, resources, raft, ownership);
+    startBackups(node, resources, raft, forAssets.assets().notes());
     ClusterFeature.start(
         node,
         config.cluster().clusterId(),
@@ -307,7 +309,7 @@ record NodeFeatures(
   }
 
   private static void startBackups(
-      NodeContext node, NodeResources resources, RaftNode raft, StoreOwnership ownership)
+      NodeContext node, NodeResources resources, RaftNode raft, VmNotes notes)
       throws StartException {
     NodeConfig config = resources.config();
     BackupOptions options =
@@ -327,7 +329,8 @@ record NodeFeatures(
           Backups.inStore(config, resources.stores()::name),
           raft::copyRegistry,
           resources.store(),
-          ownership,
+          notes.ownership(),
+          GarbageFeature.inDoubt(config.garbage(), notes),
           resources.restore());
     } catch (IOException e) {
       throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);

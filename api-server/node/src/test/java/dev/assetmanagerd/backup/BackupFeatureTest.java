@@ -330,7 +330,7 @@ class BackupFeatureTest {
     }
     BackupRegistry registry =
         new BackupRegistry(new TestContext(node).node.registry(), "restored-1");
-    new BackupRetention(KEEP, Optional.empty(), registry, before.maker, context.node.meters())
+    new BackupRetention(KEEP, Optional.empty(), registry, before.maker, () -> false, context.node.meters())
         .run(leading(), () -> true);
     assertThat(known())
         .extracting(Backup::getId)
@@ -615,7 +615,7 @@ class BackupFeatureTest {
     BackupMaker maker =
         new BackupMaker(options, registry, node::copyRegistry, meters, clock, System::nanoTime);
     BackupRetention retention =
-        new BackupRetention(KEEP, Optional.of(place), registry, maker, meters);
+        new BackupRetention(KEEP, Optional.of(place), registry, maker, () -> false, meters);
     ScheduledBackups scheduled =
         new ScheduledBackups(
             options.interval(),

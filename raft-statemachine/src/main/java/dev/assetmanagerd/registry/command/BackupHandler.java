@@ -250,7 +250,7 @@ public final class BackupHandler {
       sql.updateOne(backup.hasFile() ? FORGETTING : REMOVE, backup.id());
       tended.addBackupIds(backup.id());
     }
-    KeptBlobs.Released released = kept.release(limit, time);
+    KeptBlobs.Released released = kept.release(limit, command.getSpareThrough(), time);
     return Outcome.newBuilder()
         .setBackupsTended(
             tended

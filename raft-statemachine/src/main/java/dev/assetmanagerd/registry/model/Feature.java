@@ -82,6 +82,12 @@ public enum Feature {
   DELETED_PATHS(10),
   /** An import brings back the assets that were collected as garbage since an earlier import. */
   REPEATED_IMPORTS(10),
+  /** When a backup expires, a registry that may be outdated leaves its blobs to a sweep. */
+  SPARED_BLOBS(10),
+
+  /** Builds do not share the id of their result, and no kernel or other image completes one. */
+  DISTINCT_BUILD_RESULTS(10),
+
   /** A recovery record also describes some replaced saves. */
   REPLACED_SAVES(10),
   /** A repeated erasure also covers a later revision of its VM, if all its saves are older. */

@@ -83,6 +83,11 @@ public final class BlobQueries {
     return sql.list("SELECT DISTINCT location FROM blob_reservations", row -> row.text(1));
   }
 
+  /** The number of the latest backup that a blob is kept for; 0 if none is kept. */
+  public long lastKeepingBackup() {
+    return sql.integer("SELECT coalesce(max(last_backup), 0) FROM kept_blobs");
+  }
+
   /** A reservation that has not expired. */
   public Optional<BlobRows.Reservation> reservation(String id) {
     return blobs.reservation(id).filter(found -> found.live(clockMillis));

@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.table;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryTime;
 import dev.assetmanagerd.registry.model.Feature;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -42,7 +43,7 @@ public final class KeptBlobs {
   private static final String KEPT =
       "SELECT 1 FROM kept_blobs WHERE location = ? AND backend IN (?, ?) LIMIT 1";
   private static final String UNNEEDED =
-      "SELECT location, backend FROM kept_blobs WHERE last_backup < ?"
+      "SELECT location, backend, last_backup FROM kept_blobs WHERE last_backup < ?"
           + " ORDER BY last_backup, location, backend LIMIT ?";
   private static final String RELEASE = "DELETE FROM kept_blobs WHERE location = ? AND backend = ?";
 
@@ -63,7 +64,7 @@ public final class KeptBlobs {
    */
   public record Released(int released, int condemned, boolean more) {}
 
-  private record Kept(String location, int backend) {}
+  private record Kept(String location, int backend, long lastBackup) {}
 
   /** Keeps a blob without an asset, if there is a backup. Returns false if there is none. */
   @CanIgnoreReturnValue
@@ -130,17 +131,21 @@ public final class KeptBlobs {
   /**
    * Releases blobs that no backup can need any more. Condemns them unless an asset or an upload
    * uses them.
+   *
+   * @param spareThrough images that were kept for backups up to this number stay in the store
    */
-  public Released release(int limit, EntryTime time) {
+  public Released release(int limit, long spareThrough, EntryTime time) {
     long first = sql.first(FIRST_BACKUP, row -> row.integer(1)).orElse(Long.MAX_VALUE);
     List<Kept> unneeded =
-        sql.list(UNNEEDED, row -> new Kept(row.text(1), row.small(2)), first, limit + 1);
+        sql.list(UNNEEDED, row -> new Kept(row.text(1), row.small(2), row.integer(3)), first, limit + 1);
     boolean more = unneeded.size() > limit;
     List<Kept> some = more ? unneeded.subList(0, limit) : unneeded;
     int condemned = 0;
     for (Kept blob : some) {
       sql.updateOne(RELEASE, blob.location(), blob.backend());
-      if (isFree(blob, time)) {
+      // Recovery records protect the saves of VMs, which have unique names.
+      boolean spared = blob.lastBackup() <= spareThrough && BlobName.parse(blob.location()).filter(BlobName::isUnique).isEmpty();
+      if (!spared && isFree(blob, time)) {
         blobs.condemn(blob.backend(), blob.location());
         condemned++;
       }
