@@ -92,6 +92,9 @@ final class ModelBuilds {
     wanted.key = c.getKey();
     wanted.image = c.getImage();
     wanted.suggested = c.getSuggestedAssetId();
+    if (builds.values().stream().anyMatch(other -> !other.finished() && other.suggested.equals(wanted.suggested))) {
+      wanted.suggested = "an id that no other command uses";
+    }
     wanted.type = c.getTypeValue();
     wanted.selector = c.getSelectorMap();
     wanted.attempt = before == null ? 0 : before.attempt;
@@ -131,7 +134,7 @@ final class ModelBuilds {
   }
 
   void made(Asset.Builder asset) {
-    if (asset.getType() == AssetType.ASSET_TYPE_SET || ModelSets.isFile(asset)) {
+    if (asset.getType() != AssetType.ASSET_TYPE_ROOTFS) {
       return;
     }
     for (Build build : builds.values()) {
@@ -143,7 +146,8 @@ final class ModelBuilds {
           build.image.equals(asset.getLabelsMap().get("docker_image"))
               && (build.type == 0 || build.type == asset.getTypeValue())
               && carries(asset, build.selector);
-      if (!build.finished() && (build.suggested.equals(asset.getId()) || named || found)) {
+      boolean suggested = build.suggested.equals(asset.getId()) && build.image.equals(asset.getLabelsOrDefault("docker_image", build.image));
+      if (!build.finished() && (suggested || named || found)) {
         complete(build, asset.getId());
       }
     }

@@ -9,6 +9,7 @@ import dev.assetmanagerd.call.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.table.BuildRows;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -64,6 +65,7 @@ final class BuildResults {
     Optional<String> suggested =
         view.asset(build.getSuggestedAssetId())
             .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
+            .filter(asset -> !BuildRows.contradicts(build, asset))
             .map(Asset::getId);
     AssetQuery ofBuild =
         new AssetQuery(

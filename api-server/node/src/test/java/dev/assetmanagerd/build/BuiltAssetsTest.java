@@ -245,6 +245,34 @@ class BuiltAssetsTest {
   }
 
   @Test
+  void neitherAKernelOfTheBuildNorAnotherImageWithItsIdCompletesIt() {
+    query();
+    begin();
+
+    service.upload(kernel("vmlinux").putAllLabels(OF_BUILDERD), BYTES);
+    Asset other = service.upload(byHand("mine").putLabels("docker_image", "redis:7"), BYTES);
+
+    assertThat(other.getLabelsMap()).containsOnlyKeys("docker_image");
+    assertThat(query().getTriggeredBuilds(0).getStatus()).isEqualTo("building");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {IMAGE, "redis:7"})
+  void buildsThatSuggestTheSameIdGetTheirOwnResults(String image) {
+    query();
+    var second = QueryAssetsRequest.newBuilder().putLabelSelector("docker_image", image).putLabelSelector("arch", "arm64");
+    second.getBuildOptionsBuilder().setEnableAutoBuild(true).setSuggestedAssetId("mine");
+    service.stub().queryAssets(second.build());
+
+    Asset first = service.upload(result().setId("mine"), BYTES);
+    Build waiting = service.registry.query(view -> view.builds().unfinished(1)).get(0);
+    Asset own = service.upload(byHand(waiting.getSuggestedAssetId()).putLabels("docker_image", image), bytes(5000, 2));
+
+    assertThat(query().getAssetsList()).containsExactly(first);
+    assertThat(service.stub().queryAssets(second.build()).getAssetsList()).containsExactly(own);
+  }
+
+  @Test
   void newAssetsWithTheIdOfADeletedResultGetNoLabels() {
     query();
     service.upload(result().setId("mine"), BYTES);

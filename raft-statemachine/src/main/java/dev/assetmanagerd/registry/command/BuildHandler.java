@@ -116,6 +116,9 @@ final class BuildHandler {
   /** Completes the unfinished builds that this AVAILABLE asset is the result of. */
   void completeBy(Asset asset, EntryTime time) {
     for (Build build : builds.thatMade(asset)) {
+      if (time.has(Feature.DISTINCT_BUILD_RESULTS) && BuildRows.contradicts(build, asset)) {
+        continue;
+      }
       builds.update(completed(build.toBuilder(), asset.getId(), time));
       tally.buildMoved(Build.State.STATE_COMPLETED);
     }
@@ -207,13 +210,13 @@ final class BuildHandler {
    * Creates a build in the WANTED state. It inherits the previous build's attempt number, by which
    * builderd identifies attempts, and its count of consecutive failures.
    */
-  private static Build wanted(RequestBuild command, Optional<Build> before, EntryTime time) {
+  private Build wanted(RequestBuild command, Optional<Build> before, EntryTime time) {
     return Build.newBuilder()
         .setKey(command.getKey())
         .setImage(command.getImage())
         .putAllBuildLabels(command.getBuildLabelsMap())
         .putAllSelector(command.getSelectorMap())
-        .setSuggestedAssetId(command.getSuggestedAssetId())
+        .setSuggestedAssetId(resultId(command, time))
         .setState(State.STATE_WANTED)
         .setAttempt(before.map(Build::getAttempt).orElse(0))
         .setFailures(before.map(Build::getFailures).orElse(0))
@@ -222,6 +225,13 @@ final class BuildHandler {
         .setDeadlineMillis(time.after(command.getTimeoutMillis()))
         .setSinceMillis(time.clockMillis())
         .build();
+  }
+
+  /** If two builds shared an id, the result of the first would complete both. */
+  private String resultId(RequestBuild command, EntryTime time) {
+    return time.has(Feature.DISTINCT_BUILD_RESULTS) && command.getPull().isEmpty() && builds.isSuggested(command.getSuggestedAssetId())
+        ? "build-" + command.getKey().substring(0, 24) + "-" + time.clockMillis()
+        : command.getSuggestedAssetId();
   }
 
   private static Outcome requested(BuildRequested.Builder requested) {

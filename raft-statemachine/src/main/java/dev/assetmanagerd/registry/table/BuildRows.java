@@ -199,6 +199,24 @@ public final class BuildRows {
   }
 
   /**
+   * Whether an asset is something else than the build's result, even if one of its ids fits.
+   * builderd also labels kernels with their build, and anybody can take a suggested id. Only the
+   * build itself may spell its image differently.
+   */
+  public static boolean contradicts(Build build, Asset asset) {
+    boolean namesBuild =
+        !build.getBuildId().isEmpty()
+            && List.of(asset.getBuildId(), label(asset, BUILD_ID_LABEL)).contains(build.getBuildId());
+    boolean otherImage = !asset.getLabelsOrDefault(IMAGE_LABEL, build.getImage()).equals(build.getImage());
+    return !isPull(build) && (asset.getType() != AssetType.ASSET_TYPE_ROOTFS || (otherImage && !namesBuild));
+  }
+
+  /** Whether an unfinished build expects its result under this id. */
+  public boolean isSuggested(String assetId) {
+    return !keys(BY_SUGGESTION, assetId).isEmpty();
+  }
+
+  /**
    * The build of any state that a future asset is the result of. It is found by builderd's id of
    * the build, or by the asset's id: the suggested one, or that of the existing result. Reads all
    * builds.
@@ -208,7 +226,8 @@ public final class BuildRows {
         asset.getBuildId().isEmpty() ? label(asset, BUILD_ID_LABEL) : asset.getBuildId();
     return keys(OF_RESULT, buildId, asset.getId(), label(asset, IMAGE_LABEL)).stream()
         .findFirst()
-        .map(this::existing);
+        .map(this::existing)
+        .filter(build -> !contradicts(build, asset));
   }
 
   private List<String> keys(String query, Object... arguments) {
