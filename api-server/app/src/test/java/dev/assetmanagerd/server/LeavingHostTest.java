@@ -77,7 +77,7 @@ class LeavingHostTest extends VmFixture {
     }
 
     assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
-        .hasMessageContaining("lacks this cluster's marker and blobs");
+        .hasMessageContaining("the store lacks bytes");
     assertThatThrownBy(() -> node.run("store", "repair", "--wait=15s"))
         .hasMessageContainingAll("the hosts have refilled", "no host has sent");
     assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
