@@ -92,7 +92,8 @@ final class ModelBuilds {
     wanted.key = c.getKey();
     wanted.image = c.getImage();
     wanted.suggested = c.getSuggestedAssetId();
-    if (builds.values().stream().anyMatch(other -> !other.finished() && other.suggested.equals(wanted.suggested))) {
+    if (builds.values().stream()
+        .anyMatch(other -> !other.finished() && other.suggested.equals(wanted.suggested))) {
       wanted.suggested = "an id that no other command uses";
     }
     wanted.type = c.getTypeValue();
@@ -146,7 +147,9 @@ final class ModelBuilds {
           build.image.equals(asset.getLabelsMap().get("docker_image"))
               && (build.type == 0 || build.type == asset.getTypeValue())
               && carries(asset, build.selector);
-      boolean suggested = build.suggested.equals(asset.getId()) && build.image.equals(asset.getLabelsOrDefault("docker_image", build.image));
+      boolean suggested =
+          build.suggested.equals(asset.getId())
+              && build.image.equals(asset.getLabelsOrDefault("docker_image", build.image));
       if (!build.finished() && (suggested || named || found)) {
         complete(build, asset.getId());
       }

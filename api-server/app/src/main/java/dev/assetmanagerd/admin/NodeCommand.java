@@ -149,8 +149,12 @@ final class NodeCommand implements Runnable {
       Optional<String> objection = own ? OwnStore.mismatch(config) : owner;
       out().println(objection.or(() -> owner).orElse("no cluster has marked the store"));
       for (StoredBackup backup : StoredBackup.list(files)) {
- out().println("backup: " + backup.url() + (backup.precedesRollback(files) ? " (before a rollback)" : ""));
-}
+        out()
+            .println(
+                "backup: "
+                    + backup.url()
+                    + (backup.precedesRollback(files) ? " (before a rollback)" : ""));
+      }
       out().flush();
       return objection.isEmpty();
     }

@@ -120,7 +120,12 @@ class BackupsInTheStoreTest extends DrillFixture {
     launchNode();
 
     soon(() -> assertThat(node.get(node.port, "/readyz").body()).contains("wrong store"));
-    soon(() -> assertThat(ok(node.call("assetmanagerd.cluster.v1.ClusterService/GetClusterStatus", "{}")).toString()).contains("backup restore store://" + last));
+    soon(
+        () ->
+            assertThat(
+                    ok(node.call("assetmanagerd.cluster.v1.ClusterService/GetClusterStatus", "{}"))
+                        .toString())
+                .contains("backup restore store://" + last));
   }
 
   @Test

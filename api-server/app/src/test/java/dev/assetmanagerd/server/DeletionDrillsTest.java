@@ -80,9 +80,17 @@ class DeletionDrillsTest extends DrillFixture {
     soon(() -> node.run(upload));
     restartWith(Map.of(REGISTRY, early));
 
-    node.run("backup", "forget", ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder()).getBackups(0).getId());
+    node.run(
+        "backup",
+        "forget",
+        ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder())
+            .getBackups(0)
+            .getId());
 
-    soon(() -> assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json")).contains(String.valueOf(blob.getFileName())));
+    soon(
+        () ->
+            assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))
+                .contains(String.valueOf(blob.getFileName())));
     assertThat(blob).hasContent("uploaded twice");
     node.run("gc", "sweep", "--min-age=1s");
     soon(() -> assertThat(blob).doesNotExist());

@@ -38,7 +38,11 @@ class WrongStoreTest extends DrillFixture {
     assertThatThrownBy(() -> node.run("cluster", "upgrade-check"))
         .hasMessageContaining("but was: 5");
     assertThat(doctor(empty)).contains("wrong store");
-    assertThat(ok(node.call("assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{\"dryRun\": true}")).get("damaged").toString())
+    assertThat(
+            ok(node.call(
+                    "assetmanagerd.recovery.v1.RecoveryService/CheckStore", "{\"dryRun\": true}"))
+                .get("damaged")
+                .toString())
         .contains("kernel");
     assertThat(files(empty)).isEmpty();
 
@@ -63,7 +67,8 @@ class WrongStoreTest extends DrillFixture {
     assertRefused(foreign, "it belongs to another cluster");
     assertThatThrownBy(() -> node.run("store", "repair")).hasMessageContaining("vm recover");
 
-    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run")).hasMessageContaining("vm recover");
+    assertThatThrownBy(() -> node.run("store", "repair", "--dry-run"))
+        .hasMessageContaining("vm recover");
     recover("");
     upload("accepted", 100);
   }

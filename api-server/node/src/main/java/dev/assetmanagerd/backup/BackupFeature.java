@@ -54,7 +54,8 @@ public final class BackupFeature {
     BackupRegistry registry = new BackupRegistry(node.registry(), options.lineage());
     BackupMaker maker =
         new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
-    BackupRetention retention = new BackupRetention(options.keep(), place, registry, maker, inDoubt, meters);
+    BackupRetention retention =
+        new BackupRetention(options.keep(), place, registry, maker, inDoubt, meters);
     Optional<StoreBackups> defaults =
         inStore.map(places -> new StoreBackups(node, ownership, blobs, places, maker));
     defaults.ifPresent(StoreBackups::start);

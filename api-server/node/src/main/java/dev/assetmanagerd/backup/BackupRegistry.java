@@ -111,7 +111,10 @@ final class BackupRegistry {
     return propose(
             Command.newBuilder()
                 .setTendBackups(
-                    TendBackups.newBuilder().setLimit(TENDED_AT_A_TIME).setLineage(lineage).setSpareThrough(spared)),
+                    TendBackups.newBuilder()
+                        .setLimit(TENDED_AT_A_TIME)
+                        .setLineage(lineage)
+                        .setSpareThrough(spared)),
             OptionalLong.of(term))
         .getBackupsTended();
   }

@@ -78,9 +78,7 @@ final class StoreBackups implements LeaderJob {
   }
 
   void start() {
-    node.leaderJob("store-backups", Schedule.every(checkInterval()))
-        .interruptAtClose()
-        .start(this);
+    node.leaderJob("store-backups", Schedule.every(checkInterval())).interruptAtClose().start(this);
   }
 
   private Duration checkInterval() {
@@ -98,7 +96,11 @@ final class StoreBackups implements LeaderJob {
       return;
     }
     if (start.term() != term) {
-      start = node.registry().readLocal(view -> new TermStart(term, view.applied().index(), Fingerprint.of(view).images()));
+      start =
+          node.registry()
+              .readLocal(
+                  view ->
+                      new TermStart(term, view.applied().index(), Fingerprint.of(view).images()));
       return; // clients are reconnecting
     }
     if (!next.isExpired()) {
@@ -135,7 +137,9 @@ final class StoreBackups implements LeaderJob {
     if (backup.generation() == ownership.generation()
         && backup.index() > start.index()
         && !backup.precedesRollback(store.files())) {
-      log.error("the registry was rolled back; the backup {} is newer, and stays until you delete it", backup.url());
+      log.error(
+          "the registry was rolled back; the backup {} is newer, and stays until you delete it",
+          backup.url());
       ownership.keepOrphans(true);
       store.files().put(backup.rollbackFile(), start.images().getBytes(StandardCharsets.UTF_8));
     }
@@ -150,7 +154,8 @@ final class StoreBackups implements LeaderJob {
     Fingerprint now = node.registry().readLocal(Fingerprint::of);
     if (own.precedesRollback(store.files())) {
       // Until an image changes, a new backup would only hide the better one.
-      return !now.images().equals(new String(store.files().read(own.rollbackFile()), StandardCharsets.UTF_8));
+      return !now.images()
+          .equals(new String(store.files().read(own.rollbackFile()), StandardCharsets.UTF_8));
     }
     Duration age = Duration.between(own.madeAt(), node.clock().instant()).abs();
     return !now.images().equals(own.content().images())
@@ -171,19 +176,28 @@ final class StoreBackups implements LeaderJob {
       maker.makeUnlisted(
           place,
           copy ->
-              new StoredBackup(generation, number, copy.applied().index(), node.clock().instant(), Fingerprint.of(copy))
+              new StoredBackup(
+                      generation,
+                      number,
+                      copy.applied().index(),
+                      node.clock().instant(),
+                      Fingerprint.of(copy))
                   .name());
     }
     ownership.require();
     prune(files, generation);
   }
 
-  /** The last backup before each takeover or rollback stays, because this cluster may not have its images. */
+  /**
+   * The last backup before each takeover or rollback stays, because this cluster may not have its
+   * images.
+   */
   private static void prune(StoreFiles files, int generation) throws IOException {
     Map<Integer, Integer> seen = new HashMap<>();
     for (StoredBackup backup : Lists.reverse(StoredBackup.list(files))) {
       if (seen.merge(backup.generation(), 1, Integer::sum)
-          > (backup.generation() < generation ? 1 : KEEP) && !backup.precedesRollback(files)) {
+              > (backup.generation() < generation ? 1 : KEEP)
+          && !backup.precedesRollback(files)) {
         files.delete(StoredBackup.DIRECTORY + "/" + backup.name());
       }
     }

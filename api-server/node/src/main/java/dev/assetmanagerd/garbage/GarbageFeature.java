@@ -73,7 +73,13 @@ public final class GarbageFeature {
         new OrphanSweep(
             node,
             options,
-            new OrphanBlobs(registry, backend, blobs, new OwnUploads(node, options), reaper::wake, node.failPoints()),
+            new OrphanBlobs(
+                registry,
+                backend,
+                blobs,
+                new OwnUploads(node, options),
+                reaper::wake,
+                node.failPoints()),
             missing,
             blobs,
             partSweep,
@@ -116,7 +122,8 @@ public final class GarbageFeature {
    * operators turn collection off after any.
    */
   public static BooleanSupplier inDoubt(GarbageOptions options, VmNotes notes) {
-    return () -> !options.enabled() || !notes.reconciler().isCurrent() || notes.ownership().keepsOrphans();
+    return () ->
+        !options.enabled() || !notes.reconciler().isCurrent() || notes.ownership().keepsOrphans();
   }
 
   /** Collects on request. Blocks until it is done or the deadline has passed. */

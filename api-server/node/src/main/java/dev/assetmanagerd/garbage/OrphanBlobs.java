@@ -67,8 +67,8 @@ final class OrphanBlobs {
    * @param orphans sizes by location; not complete if there are too many
    * @param listed number of blobs in the store, of any age
    * @param unexplained the orphans that may still be needed: all but the saves of VMs, and uploads
-   * that were abandoned while this process ran. An earlier one may have lost its record in a
-   * rollback too short to detect
+   *     that were abandoned while this process ran. An earlier one may have lost its record in a
+   *     rollback too short to detect
    */
   record Found(Map<String, Long> orphans, long listed, Set<String> unexplained) {}
 

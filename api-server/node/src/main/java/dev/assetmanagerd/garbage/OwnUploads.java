@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tells an abandoned upload from a file that somebody has copied into the store, which looks the
- * same. Only the upload leaves a reservation. The registry drops that when it expires, so every node
- * remembers those that it sees. Forgetting one only leaves its blob to a requested sweep.
+ * same. Only the upload leaves a reservation. The registry drops that when it expires, so every
+ * node remembers those that it sees. Forgetting one only leaves its blob to a requested sweep.
  * Thread-safe.
  */
 final class OwnUploads {
@@ -22,17 +22,21 @@ final class OwnUploads {
   private static final int MAX_REMEMBERED = 50_000;
 
   private final RegistryAccess registry;
-  private final Cache<String, Boolean> locations = CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
+  private final Cache<String, Boolean> locations =
+      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
 
   OwnUploads(NodeContext node, GarbageOptions options) {
     this.registry = node.registry();
-    Duration interval = Comparators.min(options.uploadGrace().dividedBy(2), options.sweepInterval());
+    Duration interval =
+        Comparators.min(options.uploadGrace().dividedBy(2), options.sweepInterval());
     Threads.repeat(node.threads(Threads.timer("own-uploads")), interval, interval, this::update);
   }
 
   private void update() {
     try {
-      registry.readLocal(view -> view.blobs().reservedLocations()).forEach(location -> locations.put(location, true));
+      registry
+          .readLocal(view -> view.blobs().reservedLocations())
+          .forEach(location -> locations.put(location, true));
     } catch (RegistryException e) {
       log.debug("the registry cannot be read", e);
     }

@@ -114,7 +114,9 @@ record StoreCheck(
       throws IOException {
     if (!records) {
       // A dry run has not adopted an empty store, but shows what a repair would find there.
-      return new MissingBlobs(node.registry(), backend, vms.ownership().identity().uncheckedReader()).find(some);
+      return new MissingBlobs(
+              node.registry(), backend, vms.ownership().identity().uncheckedReader())
+          .find(some);
     }
     for (Asset asset : some) {
       restoreManifest(asset);

@@ -64,7 +64,9 @@ public final class AwaitedRestore implements ServerInterceptor {
             StoredBackup.newest(files).map(last -> moved ? StoredBackup.NEWEST : last.url());
         // Earlier releases wrote no such backups, and let a cluster serve images without a
         // recovery.
-        if (backup.isPresent() || (ownership.generation() == 0 && registry.<Boolean>readLocal(AwaitedRestore::isEmpty))) {
+        if (backup.isPresent()
+            || (ownership.generation() == 0
+                && registry.<Boolean>readLocal(AwaitedRestore::isEmpty))) {
           advice =
               Optional.of(
                   "this cluster is new, but its store holds the data of another. If that cluster is lost, stop all nodes, empty their DATA_DIR, and run \"assetmanagerd backup restore "

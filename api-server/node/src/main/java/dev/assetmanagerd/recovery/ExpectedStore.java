@@ -42,7 +42,10 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
   public Optional<String> mismatch(BlobStore store) throws IOException {
     Markers found = Markers.read(store.files());
     Optional<String> owner = found.owner();
-    if (found.hasAny(markers) && !found.isVerified() && !blobs.isEmpty() && countBlobs(store) == 0) {
+    if (found.hasAny(markers)
+        && !found.isVerified()
+        && !blobs.isEmpty()
+        && countBlobs(store) == 0) {
       return Optional.of(
           "wrong store: an earlier release has marked it, but it lacks this cluster's blobs."
               + ADVICE

@@ -19,8 +19,9 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code takeover-TOKEN} asks whether the owner is running. The owner answers by deleting it,
  *       which also works in a full store.
  *   <li>{@code moved-ID} says that the cluster has moved to another store.
- *   <li>{@code MARKER.verified} as a marker's own name, or the file {@code verified-MARKER}, says that
- *       the store's identity was checked. Release 0.2.0 copied its marker into any empty store.
+ *   <li>{@code MARKER.verified} as a marker's own name, or the file {@code verified-MARKER}, says
+ *       that the store's identity was checked. Release 0.2.0 copied its marker into any empty
+ *       store.
  * </ul>
  */
 record Markers(StoreFiles files, List<String> names) {
@@ -116,7 +117,9 @@ record Markers(StoreFiles files, List<String> names) {
           + ", and may have newer VMs. If that cluster is gone, "
           + FIX;
     }
-    return new NoteFiles(files).hasVms() ? "the store has the VMs of an earlier cluster; " + FIX : "";
+    return new NoteFiles(files).hasVms()
+        ? "the store has the VMs of an earlier cluster; " + FIX
+        : "";
   }
 
   void put(String name, String subject, String explanation) throws IOException {

@@ -311,7 +311,8 @@ public final class StoreOwnership {
     unwritten = "";
     if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
       displaced = markers.names().contains(state.getMarker());
-      record(state, state.toBuilder().clearRecovering().setRefusal(markers.foreign(ownMove())), false);
+      record(
+          state, state.toBuilder().clearRecovering().setRefusal(markers.foreign(ownMove())), false);
       return;
     }
     Takeover.answer(markers, state);

@@ -22,7 +22,8 @@ import java.util.regex.Pattern;
  * @param number counts the backups of the store
  * @param index of the last log entry that it contains
  */
-public record StoredBackup(int generation, long number, long index, Instant madeAt, Fingerprint content) {
+public record StoredBackup(
+    int generation, long number, long index, Instant madeAt, Fingerprint content) {
   public static final String DIRECTORY = ".notes/backups";
   public static final String SCHEME = "store://";
   public static final String NEWEST = SCHEME + "newest";
@@ -31,7 +32,8 @@ public record StoredBackup(int generation, long number, long index, Instant made
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final Pattern FILE =
       Pattern.compile(
-          Pattern.quote(DIRECTORY) + "/(\\d{6})-(\\d{9})-(\\w+)-(\\w+)-(\\w+)-(\\d{1,18})\\.tar\\.gz");
+          Pattern.quote(DIRECTORY)
+              + "/(\\d{6})-(\\d{9})-(\\w+)-(\\w+)-(\\w+)-(\\d{1,18})\\.tar\\.gz");
 
   /** The backups in a store, oldest first. */
   public static List<StoredBackup> list(StoreFiles files) throws IOException {
@@ -60,7 +62,7 @@ public record StoredBackup(int generation, long number, long index, Instant made
               new StoredBackup(
                   Integer.parseInt(parts.group(1)),
                   Long.parseLong(parts.group(2)),
- Long.parseLong(parts.group(6)),
+                  Long.parseLong(parts.group(6)),
                   TIME.parse(parts.group(3), Instant::from),
                   new Fingerprint(parts.group(4), parts.group(5))))
           : Optional.empty();
@@ -77,12 +79,13 @@ public record StoredBackup(int generation, long number, long index, Instant made
         number,
         TIME.format(madeAt),
         content.images(),
-        content.usage(), index);
+        content.usage(),
+        index);
   }
 
   /**
-   * This file exists if the registry was rolled back to before this backup. It holds the fingerprint
-   * of the images after the rollback.
+   * This file exists if the registry was rolled back to before this backup. It holds the
+   * fingerprint of the images after the rollback.
    */
   public String rollbackFile() {
     return DIRECTORY + "/" + name() + ".rolled-back";

@@ -330,7 +330,8 @@ class BackupFeatureTest {
     }
     BackupRegistry registry =
         new BackupRegistry(new TestContext(node).node.registry(), "restored-1");
-    new BackupRetention(KEEP, Optional.empty(), registry, before.maker, () -> false, context.node.meters())
+    new BackupRetention(
+            KEEP, Optional.empty(), registry, before.maker, () -> false, context.node.meters())
         .run(leading(), () -> true);
     assertThat(known())
         .extracting(Backup::getId)

@@ -260,13 +260,18 @@ class BuiltAssetsTest {
   @ValueSource(strings = {IMAGE, "redis:7"})
   void buildsThatSuggestTheSameIdGetTheirOwnResults(String image) {
     query();
-    var second = QueryAssetsRequest.newBuilder().putLabelSelector("docker_image", image).putLabelSelector("arch", "arm64");
+    var second =
+        QueryAssetsRequest.newBuilder()
+            .putLabelSelector("docker_image", image)
+            .putLabelSelector("arch", "arm64");
     second.getBuildOptionsBuilder().setEnableAutoBuild(true).setSuggestedAssetId("mine");
     service.stub().queryAssets(second.build());
 
     Asset first = service.upload(result().setId("mine"), BYTES);
     Build waiting = service.registry.query(view -> view.builds().unfinished(1)).get(0);
-    Asset own = service.upload(byHand(waiting.getSuggestedAssetId()).putLabels("docker_image", image), bytes(5000, 2));
+    Asset own =
+        service.upload(
+            byHand(waiting.getSuggestedAssetId()).putLabels("docker_image", image), bytes(5000, 2));
 
     assertThat(query().getAssetsList()).containsExactly(first);
     assertThat(service.stub().queryAssets(second.build()).getAssetsList()).containsExactly(own);

@@ -288,7 +288,12 @@ class SweepingTest {
             .setChecksum(sha256(bytes(100, 99)))
             .setSizeBytes(100)
             .setTtlMillis(1);
-    service.registry.propose(Command.newBuilder().setReserveBlob(reservation).build(), Deadline.after(1, TimeUnit.MINUTES)).join();
+    service
+        .registry
+        .propose(
+            Command.newBuilder().setReserveBlob(reservation).build(),
+            Deadline.after(1, TimeUnit.MINUTES))
+        .join();
     service.registry.pass(Duration.ofSeconds(1));
 
     await().untilAsserted(() -> assertThat(service.filesInStore()).doesNotContain(abandoned));

@@ -229,7 +229,9 @@ final class BuildHandler {
 
   /** If two builds shared an id, the result of the first would complete both. */
   private String resultId(RequestBuild command, EntryTime time) {
-    return time.has(Feature.DISTINCT_BUILD_RESULTS) && command.getPull().isEmpty() && builds.isSuggested(command.getSuggestedAssetId())
+    return time.has(Feature.DISTINCT_BUILD_RESULTS)
+            && command.getPull().isEmpty()
+            && builds.isSuggested(command.getSuggestedAssetId())
         ? "build-" + command.getKey().substring(0, 24) + "-" + time.clockMillis()
         : command.getSuggestedAssetId();
   }

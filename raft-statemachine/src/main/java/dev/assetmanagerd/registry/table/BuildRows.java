@@ -206,9 +206,12 @@ public final class BuildRows {
   public static boolean contradicts(Build build, Asset asset) {
     boolean namesBuild =
         !build.getBuildId().isEmpty()
-            && List.of(asset.getBuildId(), label(asset, BUILD_ID_LABEL)).contains(build.getBuildId());
-    boolean otherImage = !asset.getLabelsOrDefault(IMAGE_LABEL, build.getImage()).equals(build.getImage());
-    return !isPull(build) && (asset.getType() != AssetType.ASSET_TYPE_ROOTFS || (otherImage && !namesBuild));
+            && List.of(asset.getBuildId(), label(asset, BUILD_ID_LABEL))
+                .contains(build.getBuildId());
+    boolean otherImage =
+        !asset.getLabelsOrDefault(IMAGE_LABEL, build.getImage()).equals(build.getImage());
+    return !isPull(build)
+        && (asset.getType() != AssetType.ASSET_TYPE_ROOTFS || (otherImage && !namesBuild));
   }
 
   /** Whether an unfinished build expects its result under this id. */

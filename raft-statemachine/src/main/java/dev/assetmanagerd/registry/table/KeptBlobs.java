@@ -137,14 +137,17 @@ public final class KeptBlobs {
   public Released release(int limit, long spareThrough, EntryTime time) {
     long first = sql.first(FIRST_BACKUP, row -> row.integer(1)).orElse(Long.MAX_VALUE);
     List<Kept> unneeded =
-        sql.list(UNNEEDED, row -> new Kept(row.text(1), row.small(2), row.integer(3)), first, limit + 1);
+        sql.list(
+            UNNEEDED, row -> new Kept(row.text(1), row.small(2), row.integer(3)), first, limit + 1);
     boolean more = unneeded.size() > limit;
     List<Kept> some = more ? unneeded.subList(0, limit) : unneeded;
     int condemned = 0;
     for (Kept blob : some) {
       sql.updateOne(RELEASE, blob.location(), blob.backend());
       // Recovery records protect the saves of VMs, which have unique names.
-      boolean spared = blob.lastBackup() <= spareThrough && BlobName.parse(blob.location()).filter(BlobName::isUnique).isEmpty();
+      boolean spared =
+          blob.lastBackup() <= spareThrough
+              && BlobName.parse(blob.location()).filter(BlobName::isUnique).isEmpty();
       if (!spared && isFree(blob, time)) {
         blobs.condemn(blob.backend(), blob.location());
         condemned++;

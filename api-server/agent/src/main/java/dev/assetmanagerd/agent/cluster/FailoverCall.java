@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.cluster;
 
 import com.google.rpc.Code;
 import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.ApiErrors;
@@ -48,7 +49,7 @@ public final class FailoverCall<Q, S> {
   private final Metadata headers;
   private final MethodRule rule;
   private final Context context = Context.current();
-  private final Deadline giveUp;
+  private final Duration timeout = timeout();
   private final CompletableFuture<Nodes.Reply<S>> result = new CompletableFuture<>();
 
   /** Runs all steps, one at a time, on the threads that cause them. */
@@ -57,6 +58,7 @@ public final class FailoverCall<Q, S> {
 
   private final Map<String, CompletableFuture<Nodes.Reply<S>>> attempts = new HashMap<>();
   private @Nullable Future<?> nextCheck;
+  private Deadline giveUp = Deadlines.after(timeout);
   private int failures;
   private boolean outcomeUnknown;
   private @Nullable StatusRuntimeException lastFailure;
@@ -74,7 +76,6 @@ public final class FailoverCall<Q, S> {
     this.request = request;
     this.headers = headers;
     this.rule = MethodRule.of(method);
-    this.giveUp = Deadlines.after(timeout());
   }
 
   /** How long the call of the current caller is repeated. */
@@ -173,6 +174,11 @@ public final class FailoverCall<Q, S> {
         checkAfter(RETRIES.pause(failures++));
       }
     } else if (attempts.containsKey(node) || (!attempts.isEmpty() && !rule.repeatable())) {
+      // Waiting for a build at a healthy node must not use up the time for retries.
+      if (request instanceof QueryAssetsRequest query
+          && query.getBuildOptions().getWaitForCompletion()) {
+        giveUp = Deadlines.after(timeout);
+      }
       checkAfter(CHECK_INTERVAL);
     } else if (giveUp.isExpired() && lastFailure != null && attempts.isEmpty()) {
       if (outcomeUnknown || lastFailure.getStatus().getCode() != Status.Code.RESOURCE_EXHAUSTED) {
