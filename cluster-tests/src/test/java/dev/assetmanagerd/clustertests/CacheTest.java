@@ -59,7 +59,7 @@ final class CacheTest {
   private static final int MIB = 1 << 20;
   private static final int CALLERS = 100;
   private static final long SIZE = 20 * MIB;
-  private static final long RANGE = 16 * MIB;
+  private static final long RANGE = 4 * MIB;
   private static final Pattern KEY = Pattern.compile("<Key>([^<]*)</Key>");
 
   @RegisterExtension final Clusters clusters = new Clusters();

@@ -102,7 +102,12 @@ class RealS3ServerTest {
 
   static NodeConfig config(TestNode node, URI endpoint, String bucket)
       throws ConfigurationException {
-    Map<String, String> environment = node.environment();
+    return config(node, endpoint, bucket, Map.of());
+}
+
+static NodeConfig config(TestNode node, URI endpoint, String bucket, Map<String, String> more) throws ConfigurationException {
+Map<String, String> environment = node.environment();
+more.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
     Map.of(
             "STORAGE_BACKEND",
             "s3",

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.move;
 
+import java.util.List;
 import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
@@ -42,7 +43,19 @@ record CheckedUploads(DirectUploads uploads, StoreIdentity identity) implements 
   }
 
   @Override
-  public Optional<BlobStat> stat(String uploadId) throws IOException {
+public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException {
+identity.requireWritable();
+return uploads.signParts(uploadId, sizeBytes, validity);
+}
+
+@Override
+public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException {
+identity.requireWritable();
+uploads.joinParts(uploadId, partsId, etags, sizeBytes);
+}
+
+@Override
+public Optional<BlobStat> stat(String uploadId) throws IOException {
     identity.requireReadable();
     return uploads.stat(uploadId);
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.setup;
 
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.config.StorageOptions;
@@ -19,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /** Opens the blob store that the configuration describes. */
 public final class BlobStores {
-  private static final int PARTS_IN_FLIGHT = 4;
+  
   private static final long MIN_BYTES_PER_SECOND = 64 * 1024;
 
   private static final Logger log = LoggerFactory.getLogger(BlobStores.class);
@@ -167,7 +168,7 @@ public final class BlobStores {
         s3.checksums(),
         s3.chunkedEncoding(),
         s3.partBytes(),
-        PARTS_IN_FLIGHT,
+        ParallelRequests.PER_TRANSFER,
         config.storage().timeout(),
         MIN_BYTES_PER_SECOND,
         config.storage().cache().directory().resolve("spool"),

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.transfer;
 
+import java.util.function.Supplier;
+import java.nio.file.Path;
+import dev.assetmanagerd.storage.stream.ReadAhead;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.host.files.AssetErrors;
@@ -45,7 +48,10 @@ final class AssetStreams {
 
   private final AssetFiles files;
 
-  AssetStreams(AssetFiles files) {
+  private final Supplier<Optional<Path>> spoolDirectory;
+
+AssetStreams(AssetFiles files, Supplier<Optional<Path>> spoolDirectory) {
+this.spoolDirectory = spoolDirectory;
     this.files = files;
   }
 
@@ -73,9 +79,15 @@ final class AssetStreams {
           log.debug("asset {} is read with its zeros: {}", asset.getId(), e.toString());
         }
       }
-      if (length == asset.getSizeBytes() || asset.getChecksum().isEmpty()) {
-        return store.open(asset.getLocation(), offset, length);
-      }
+      if (asset.getChecksum().isEmpty()) {
+return store.open(asset.getLocation(), offset, length);
+}
+if (length == asset.getSizeBytes()) {
+Optional<Path> directory = spoolDirectory.get();
+return directory.isPresent() && asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3
+? ReadAhead.open((from, count) -> store.open(asset.getLocation(), from, count), length, directory.get())
+: store.open(asset.getLocation(), 0, length);
+}
       return ofFile(files.holdVerified(asset, timeout, false), offset);
     } catch (NoSuchFileException e) {
       throw files.reported(asset, AssetErrors.missing(asset));

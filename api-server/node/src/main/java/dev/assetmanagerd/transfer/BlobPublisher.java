@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import java.util.function.Consumer;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -70,8 +71,8 @@ public final class BlobPublisher {
   private static final Backoff BACKOFF = Backoff.ofMillis(20, 500);
 
   private final RegistryAccess registry;
-  private final BlobReader reader;
-  private final BlobStore writer;
+  private final Consumer<SpooledFile> storedImages;
+  private final BlobStore blobs;
   private final SignatureCheck signatures;
   private final SignatureSlots slots;
 
@@ -80,12 +81,12 @@ public final class BlobPublisher {
   private final FailPoints failPoints;
 
   /**
-   * @param reservation normally longer than the store needs to store a spooled file
+   * @param storedImages gets each file that is not secret, once the store has it
+ * @param reservation normally longer than the store needs to store a spooled file
    */
   BlobPublisher(
       RegistryAccess registry,
-      BlobReader reader,
-      BlobStore writer,
+      BlobStore blobs, Consumer<SpooledFile> storedImages,
       SignatureCheck signatures,
       AssetSettings settings,
       Duration reservation,
@@ -93,8 +94,8 @@ public final class BlobPublisher {
     this.signatures = signatures;
     this.slots = new SignatureSlots(registry, signatures);
     this.registry = registry;
-    this.reader = reader;
-    this.writer = writer;
+    this.storedImages = storedImages;
+    this.blobs = blobs;
 
     this.settings = settings;
     this.reservation = reservation;
@@ -191,15 +192,15 @@ public final class BlobPublisher {
 
       @Override
       public ImageContent inspect() throws IOException {
-        return writer.steps().run("read", () -> ImageCheck.read(FileChannel.open(file.path())));
+        return blobs.steps().run("read", () -> ImageCheck.read(FileChannel.open(file.path())));
       }
 
       @Override
       public void put(String location) throws IOException {
-        Path staged = file.duplicate(writer.steps());
+        Path staged = file.duplicate(blobs.steps());
         if (secret) {
           var unused =
-              writer
+              blobs
                   .steps()
                   .run(
                       "chmod",
@@ -207,10 +208,13 @@ public final class BlobPublisher {
                           Files.setPosixFilePermissions(
                               staged, PosixFilePermissions.fromString(FileModes.SECRET)));
         }
-        writer.put(staged, location, file.digest(), file.sizeBytes());
+        blobs.put(staged, location, file.digest(), file.sizeBytes());
+if (!secret && !Sha256.isUniqueLocation(location)) {
+storedImages.accept(file);
+}
         try {
           if (file.index().isPresent() && !Sha256.isUniqueLocation(location)) {
-            writer.indexes().put(file.digest(), file.index().get());
+            blobs.indexes().put(file.digest(), file.index().get());
           }
         } catch (IOException e) {
           log.warn("the blob {} is stored without its block index: {}", location, e.toString());
@@ -409,11 +413,11 @@ public final class BlobPublisher {
   private void setAsideIfDamaged(String location, Content right) throws IOException {
     try {
       if (settings.backend() == StorageBackend.STORAGE_BACKEND_S3
-          || reader.localFile(location).isEmpty()) {
+          || blobs.localFile(location).isEmpty()) {
         return;
       }
-      BlobStat stored = reader.stat(location).orElseThrow(() -> new NoSuchFileException(location));
-      try (ReadableByteChannel bytes = reader.open(location, 0)) {
+      BlobStat stored = blobs.stat(location).orElseThrow(() -> new NoSuchFileException(location));
+      try (ReadableByteChannel bytes = blobs.open(location, 0)) {
         Digests found = Digests.toVerify(right.sparseDigest());
         SparseChannel.copy(bytes, Long.MAX_VALUE, found);
         if (found.finish().matches(right.digest().hex(), right.sparseDigest())) {
@@ -421,14 +425,14 @@ public final class BlobPublisher {
         }
       }
       log.error("the blob {} is damaged; an upload replaces it", location);
-      var unused = writer.setAside(stored);
+      var unused = blobs.setAside(stored);
     } catch (NoSuchFileException e) {
       // The bytes are new.
     }
   }
 
   public boolean isThere(String location, long sizeBytes) throws IOException {
-    Optional<BlobStat> stat = reader.stat(location);
+    Optional<BlobStat> stat = blobs.stat(location);
     return stat.isPresent() && stat.get().sizeBytes() == sizeBytes;
   }
 }

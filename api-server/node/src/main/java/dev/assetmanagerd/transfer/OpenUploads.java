@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.transfer.v1.SignedParts;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.api.v1.Asset;
@@ -103,7 +104,12 @@ final class OpenUploads {
             .orElseGet(() -> begin(scope, request, announced, exists, deadline));
     OpenUploadResponse.Builder response = OpenUploadResponse.newBuilder().setUpload(upload);
     if (direct.isPresent()) {
-      response.setRequest(signed(direct.get(), upload.getId(), metadata, checksum));
+      Duration validity = SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
+long size = metadata.getSizeBytes();
+response.setRequest(DirectPacks.message(direct.get().sign(upload.getId(), new Sha256(checksum), size, validity)));
+if (request.getAcceptParts()) {
+direct.get().signParts(upload.getId(), size, validity).map(OpenUploads::signedParts).ifPresent(response::setParts);
+}
     }
     return response.build();
   }
@@ -194,15 +200,10 @@ final class OpenUploads {
     return direct;
   }
 
-  private SignedRequest signed(
-      DirectUploads direct, String uploadId, UploadAssetMetadata metadata, String checksum)
-      throws IOException {
-    Duration validity =
-        SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
-
-    return DirectPacks.message(
-        direct.sign(uploadId, new Sha256(checksum), metadata.getSizeBytes(), validity));
-  }
+  private static SignedParts signedParts(DirectUploads.Parts parts) {
+return SignedParts.newBuilder().setId(parts.id()).setPartBytes(parts.partBytes())
+.addAllRequests(parts.requests().stream().map(DirectPacks::message).toList()).build();
+}
 
   /**
    * Reports an id conflict now that would otherwise be found when the upload is completed, as far

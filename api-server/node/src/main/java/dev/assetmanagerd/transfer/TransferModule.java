@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
@@ -47,7 +48,8 @@ public final class TransferModule implements AutoCloseable {
   private final ByteCounts downloaded = new ByteCounts();
   private final BlobPublisher publisher;
   private final Uploads uploads;
-  private final UploadWrites writes;
+  private final UploadSpools spools;
+private final UploadWrites writes;
   private final Downloads downloads;
   private final List<ServerServiceDefinition> services;
 
@@ -75,19 +77,19 @@ public final class TransferModule implements AutoCloseable {
     UploadLimits limits = settings.limits();
     this.chunks = new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new ByteCounts());
     this.spoolWriters = Threads.pool("asset-spool-%d", SPOOL_HASHERS + limits.maxRunning());
-    this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning());
+    this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning() + ParallelRequests.MAX_EXTRA);
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     this.publisher =
         new BlobPublisher(
-            registry, blobs, blobs, signatures, assets, limits.reservation(), failPoints);
+            registry, blobs, new UploadCaching(files.cache(), assets), signatures, assets, limits.reservation(), failPoints);
     Ulids ids = new Ulids(new SecureRandom());
     QuotaReservations quotas = new QuotaReservations(registry, timer, ids, clock);
     this.uploads =
         new Uploads(
             assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);
     OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas, signatures);
-    UploadCompletion.Spools spools = limit -> Spool.openPart(blobs, nodeId, limit, spoolWriters);
+    this.spools = new UploadSpools(blobs, assets, nodeId, spoolWriters, timer);
     this.writes =
         new UploadWrites(
             registry, settings, openUploads, spools, limits, partThreads, timer, clock, failPoints);
@@ -95,7 +97,7 @@ public final class TransferModule implements AutoCloseable {
         new Downloads(
             registry,
             new WorkingLeases(registry, timer, "download:" + nodeId + ":", WorkingLeases.TTL),
-            new AssetStreams(files),
+            new AssetStreams(files, spools::localDirectory),
             downloaded,
             downloadThreads,
             MAX_DOWNLOADS,
@@ -108,7 +110,7 @@ public final class TransferModule implements AutoCloseable {
             settings,
             openUploads,
             publisher,
-            limit -> Spool.open(blobs, nodeId, limit, spoolWriters),
+            spools,
             reads,
             failPoints);
     this.services =
@@ -181,6 +183,7 @@ public final class TransferModule implements AutoCloseable {
   public void close() {
     uploads.close();
     writes.close();
+spools.close();
     Threads.stop(downloadThreads);
     Threads.stop(completing);
     Threads.stop(partThreads);

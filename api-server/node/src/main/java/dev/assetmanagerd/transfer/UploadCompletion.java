@@ -1,5 +1,8 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.transfer.v1.SentParts;
+import java.util.List;
+import dev.assetmanagerd.storage.stream.ReadAhead;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetReads;
@@ -38,7 +41,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns complete uploads into assets. Verifies all bytes in the store once more, against the digest
+ * Turns complete uploads into assets. Verifies all bytes once more, against the digest
  * computed when they arrived and against the size and checksum that the client announced. Blocks.
  *
  * <p>One command registers the asset and ends the upload. So an upload becomes one asset, however
@@ -49,17 +52,14 @@ import org.slf4j.LoggerFactory;
 final class UploadCompletion {
   private static final Logger log = LoggerFactory.getLogger(UploadCompletion.class);
 
-  /** Opens a spool file in this node's staging area. */
-  interface Spools {
-    Spool open(long limitBytes) throws IOException;
-  }
+  
 
   private final RegistryAccess registry;
   private final AssetSettings assets;
   private final TransferSettings settings;
   private final OpenUploads uploads;
   private final BlobPublisher publisher;
-  private final Spools spools;
+  private final UploadSpools spools;
   private final CallReads reads;
   private final FailPoints failPoints;
 
@@ -71,8 +71,7 @@ final class UploadCompletion {
       AssetSettings assets,
       TransferSettings settings,
       OpenUploads uploads,
-      BlobPublisher publisher,
-      Spools spools,
+      BlobPublisher publisher, UploadSpools spools,
       CallReads reads,
       FailPoints failPoints) {
     this.registry = registry;
@@ -95,20 +94,20 @@ final class UploadCompletion {
                   + " retry when that call has ended"));
     }
     try {
-      return complete(scope, id);
+      return complete(scope, id, request.getSentParts());
     } finally {
       running.remove(id);
     }
   }
 
-  private CompleteUploadResponse complete(CallScope scope, String id) throws IOException {
+  private CompleteUploadResponse complete(CallScope scope, String id, SentParts sent) throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
     OpenUploads.Found found = uploads.findNow(id, deadline);
     Asset asset;
     if (!found.state().getAssetId().isEmpty()) {
       asset = madeBefore(found.state(), deadline);
     } else {
-      asset = make(scope, found);
+      asset = make(scope, found, sent);
       failPoints.hit(FailPoint.UPLOAD_BEFORE_PARTS_DELETED);
     }
     uploads.deleteParts(id);
@@ -125,10 +124,10 @@ final class UploadCompletion {
    * tries again here. When that node has finished, it deletes the bytes that are being read here.
    * Then its asset is the answer.
    */
-  private Asset make(CallScope scope, OpenUploads.Found found) throws IOException {
+  private Asset make(CallScope scope, OpenUploads.Found found, SentParts sent) throws IOException {
     UploadState upload = found.state();
     try {
-      return upload.getDirect() ? ofDirect(scope, upload) : ofParts(scope, found);
+      return upload.getDirect() ? ofDirect(scope, upload, sent) : ofParts(scope, found);
     } catch (IOException | StatusRuntimeException e) {
       if (!mayMeanMissingBytes(e)) {
         throw e;
@@ -165,13 +164,16 @@ final class UploadCompletion {
     if (!upload.getChecksum().isEmpty() && !upload.getChecksum().equals(checksum)) {
       throw otherBytes(upload.getChecksum(), checksum);
     }
-    Deadline deadline = readingDeadline();
-    String foundBefore = "";
+    try (UploadSpools.Copy copy = spools.take(upload.getId())) {
+Optional<SpooledFile> whole = copy.finish().filter(file -> file.digest().hex().equals(checksum));
+if (whole.isPresent()) {
+return publisher.publish(scope, wanted(upload), publisher.spooled(whole.get()), upload);
+}
+}
+Deadline deadline = readingDeadline(); String foundBefore = "";
     while (true) {
-      try (Spool spool = spools.open(upload.getOffset())) {
-        for (UploadPart part : found.parts()) {
-          copy(upload.getId(), part, spool, deadline);
-        }
+      try (Spool spool = spools.openWhole(upload.getOffset())) {
+copy(found, spool, deadline);
         SpooledFile bytes = spool.finish();
         String stored = bytes.digest().hex();
         if (stored.equals(checksum)) {
@@ -196,25 +198,27 @@ final class UploadCompletion {
     return CallReads.deadline(assets.fetchTimeout());
   }
 
-  private void copy(String uploadId, UploadPart part, Spool spool, Deadline deadline)
-      throws IOException {
-    long size = part.getSizeBytes();
-    try (ReadableByteChannel channel = settings.parts().openPart(uploadId, part.getPartId())) {
-      if (reads.read("upload_id", channel, size, deadline, spool) != size) {
-        throw partGone(part);
-      }
-    } catch (NoSuchFileException e) {
-      throw partGone(part);
-    }
-  }
+  private void copy(OpenUploads.Found found, Spool spool, Deadline deadline) throws IOException {
+long size = found.state().getOffset();
+List<ReadAhead.Piece> pieces = found.parts().stream()
+.map(part -> new ReadAhead.Piece(part.getSizeBytes(), () -> settings.parts().openPart(found.state().getId(), part.getPartId()))).toList();
+try (ReadAhead channel = new ReadAhead(pieces, spools.localDirectory())) {
+if (reads.read("upload_id", channel, size, deadline, spool) != size) {
+throw partGone(found, spool.sizeBytes());
+}
+} catch (NoSuchFileException e) {
+throw partGone(found, spool.sizeBytes());
+}
+}
 
-  private static RuntimeException partGone(UploadPart part) {
+private static RuntimeException partGone(OpenUploads.Found found, long offset) {
+UploadPart part = found.parts().stream().filter(one -> one.getOffset() <= offset).reduce((earlier, later) -> later).orElseThrow();
     return ApiErrors.dataLoss(
         "upload_id: the %d bytes at offset %d are missing or damaged in the store; abort the upload and start again"
             .formatted(part.getSizeBytes(), part.getOffset()));
   }
 
-  private Asset ofDirect(CallScope scope, UploadState upload) throws IOException {
+  private Asset ofDirect(CallScope scope, UploadState upload, SentParts sent) throws IOException {
     DirectUploads direct =
         settings
             .direct()
@@ -224,7 +228,10 @@ final class UploadCompletion {
                     ApiErrors.failedPrecondition(
                         "upload_id: the upload is direct, and the store of this node does not support direct uploads"));
     long announced = OpenUploads.metadata(upload).getSizeBytes();
-    Optional<BlobStat> stat = direct.stat(upload.getId());
+    if (!sent.getPartsId().isEmpty()) {
+direct.joinParts(upload.getId(), sent.getPartsId(), sent.getEtagsList(), announced);
+}
+Optional<BlobStat> stat = direct.stat(upload.getId());
     if (stat.isEmpty()) {
       throw ApiErrors.failedPrecondition(
           "upload_id: the store has no bytes of the upload yet; first send the file to"
@@ -297,7 +304,7 @@ final class UploadCompletion {
     long size = taken.stat().sizeBytes();
     Digests digest = Digests.sha256();
     long bytes;
-    try (ReadableByteChannel channel = taken.open()) {
+    try (ReadableByteChannel channel = taken.openWhole()) {
       bytes = reads.read("upload_id", channel, size, deadline, digest);
     }
     if (bytes != size) {

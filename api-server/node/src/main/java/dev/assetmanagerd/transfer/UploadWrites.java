@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Ulids;
@@ -30,10 +31,15 @@ import java.util.concurrent.ScheduledExecutorService;
 
 /** The running streams that write to resumable uploads on this node. Thread-safe. */
 final class UploadWrites implements AutoCloseable {
+/** Limits the staged parts of one stream, if parts are large. */
+private static final long MAX_PENDING_BYTES = 256 << 20;
+
+
   private final RegistryAccess registry;
   private final TransferSettings settings;
   private final OpenUploads uploads;
-  private final UploadCompletion.Spools spools;
+  private final UploadSpools spools;
+private final ParallelRequests requests = new ParallelRequests();
   private final ExecutorService partThreads;
   private final FailPoints failPoints;
   private final Clock clock;
@@ -41,14 +47,14 @@ final class UploadWrites implements AutoCloseable {
   private final InboundStreams streams;
 
   /**
-   * @param partThreads store parts, at most one per stream at a time
+   * @param partThreads store parts; must start tasks in order, because a part waits for the one before
    * @param clock for the time in the ids of parts
    */
   UploadWrites(
       RegistryAccess registry,
       TransferSettings settings,
       OpenUploads uploads,
-      UploadCompletion.Spools spools,
+      UploadSpools spools,
       UploadLimits limits,
       ExecutorService partThreads,
       ScheduledExecutorService timer,
@@ -70,7 +76,7 @@ final class UploadWrites implements AutoCloseable {
       CallScope scope,
       UploadChunks chunks,
       ServerCallStreamObserver<WriteUploadResponse> response) {
-    return streams.start(new WriteCall(this, scope, chunks, settings.partBytes()), response);
+    return streams.start(new WriteCall(this, spools, scope, chunks, settings.partBytes()), response);
   }
 
   /** Number of running streams. */
@@ -106,21 +112,25 @@ final class UploadWrites implements AutoCloseable {
     return upload;
   }
 
-  Spool openSpool(long limitBytes) throws IOException {
-    return spools.open(limitBytes);
-  }
+  /** Returns how many parts a stream may store at a time. */
+ParallelRequests.Limit limit(long partBytes) {
+long most = spools.localDirectory().isPresent() ? Math.min(ParallelRequests.PER_TRANSFER, MAX_PENDING_BYTES / partBytes) : 1;
+return requests.open(1, (int) Math.max(1, most));
+}
 
   /**
    * Stores a part. When this returns, the part is in the store, and the registry has counted it.
    *
-   * @param digestState state of the digest at the end of the part
+   * @param before the upload once the part before is counted. If that fails, so does this part
+ * @param digestState state of the digest at the end of the part
    */
-  UploadState append(CallScope scope, UploadState upload, Spool part, ByteString digestState)
+  UploadState append(CallScope scope, String uploadId, Future<UploadState> before, Spool part, ByteString digestState)
       throws IOException {
     String partId = ids.next(clock.millis());
-    settings.parts().putPart(upload.getId(), partId, part.finishFile(), part.sizeBytes());
+    settings.parts().putPart(uploadId, partId, part.finishFile(), part.sizeBytes());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PART_PUT);
-    Command.Builder command =
+    UploadState upload = await(before);
+Command.Builder command =
         Command.newBuilder()
             .setAppendUpload(
                 AppendUpload.newBuilder()

@@ -1,5 +1,11 @@
 package dev.assetmanagerd.transfer;
 
+import java.util.Deque;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+import java.util.concurrent.CompletableFuture;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
+import java.util.ArrayDeque;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
@@ -16,10 +22,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A stream of bytes that continues a resumable upload.
  *
- * <p>The bytes are stored in parts. Each part is in the store and in the registry before the next
- * one is stored, so an interrupted stream loses at most its last part. While one part is being
- * stored, the next one is received, but no more than that. So the client is as fast as the store,
- * and neither memory nor the staging area grows with the upload.
+ * <p>The bytes are stored in parts. A bucket gets several at a time, but the registry counts them in order, so an upload never has a gap. When too many
+ * parts are being stored, the stream waits, so the client is as fast as the store.
  */
 final class WriteCall implements InboundStream.Handler<WriteUploadRequest, WriteUploadResponse> {
   /**
@@ -29,15 +33,19 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
   private static final long WHOLE_PARTS_MAX = 9_000;
 
   private final UploadWrites writes;
-  private final CallScope scope;
+  private final UploadSpools spools;
+private final CallScope scope;
   private final UploadChunks chunks;
   private long partBytes;
   private @Nullable UploadState upload;
   private @Nullable RunningDigest digest;
   private @Nullable Spool spool;
 
-  /** The part that is being stored. */
-  private @Nullable Future<UploadState> pending;
+  private UploadSpools.@Nullable Copy copy;
+private ParallelRequests.@Nullable Limit limit;
+
+/** The parts that are being stored, in order. */
+private final Deque<Future<UploadState>> pending = new ArrayDeque<>();
 
   /** Size of the upload so far, including bytes that are not stored yet. */
   private long taken;
@@ -45,7 +53,8 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
   /**
    * @param partBytes smallest size of a full part; large uploads have larger ones
    */
-  WriteCall(UploadWrites writes, CallScope scope, UploadChunks chunks, int partBytes) {
+  WriteCall(UploadWrites writes, UploadSpools spools, CallScope scope, UploadChunks chunks, int partBytes) {
+this.spools = spools;
     this.chunks = chunks;
     this.writes = writes;
     this.scope = scope;
@@ -74,10 +83,12 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     digest = RunningDigest.resume(begun.getDigestState());
     taken = begun.getOffset();
     partBytes = Math.max(partBytes, begun.getMaxBytes() / WHOLE_PARTS_MAX + 1);
+limit = writes.limit(partBytes);
+copy = spools.startCopy(begun);
   }
 
   private void take(Unpacker chunk) throws IOException {
-    if (upload == null || digest == null) {
+    if (upload == null || digest == null || copy == null) {
       throw ApiErrors.invalid("header", "must be the first message of the stream");
     }
     if (chunk.length() > upload.getMaxBytes() - taken) {
@@ -87,36 +98,33 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
               .formatted(upload.getMaxBytes(), taken + chunk.length()));
     }
     while (chunk.hasNext()) {
-      Spool part = spool == null ? writes.openSpool(partBytes) : spool;
+      Spool part = spool == null ? spools.openPart(partBytes) : spool;
       spool = part;
-      taken += chunk.copyNext(partBytes - part.sizeBytes(), part.andThen(digest));
+      taken += chunk.copyNext(partBytes - part.sizeBytes(), part.andThen(copy).andThen(digest));
       if (part.sizeBytes() == partBytes) {
         keep(part, digest.state());
       }
     }
   }
 
-  /** Waits until the part before is stored, then starts storing this one. */
-  private void keep(Spool part, ByteString digestState) throws IOException {
-    UploadState before = awaitPending();
+  /** Starts storing a part, as soon as the limit allows it. */
+private void keep(Spool part, ByteString digestState) throws IOException {
+UploadState stored = awaitWhile(() -> pending.getFirst().isDone() || !Objects.requireNonNull(limit).allowsMore(pending.size()));
+Future<UploadState> before = pending.isEmpty() ? CompletableFuture.completedFuture(stored) : pending.getLast();
+pending.add(writes.submit(() -> {
+try (part) {
+return writes.append(scope, stored.getId(), before, part, digestState);
+}
+}));
+spool = null;
+}
 
-    spool = null;
-    pending =
-        writes.submit(
-            () -> {
-              try (part) {
-                return writes.append(scope, before, part, digestState);
-              }
-            });
-  }
-
-  private UploadState awaitPending() throws IOException {
-    Future<UploadState> before = pending;
-    if (before != null) {
-      pending = null;
-      upload = UploadWrites.await(before);
-    }
-    if (upload == null) {
+/** Waits for pending parts, oldest first, and returns the upload with them. */
+private UploadState awaitWhile(BooleanSupplier condition) throws IOException {
+while (!pending.isEmpty() && condition.getAsBoolean()) {
+upload = UploadWrites.await(pending.remove());
+}
+if (upload == null) {
       throw ApiErrors.invalid("header", "must be the first message; the stream was empty");
     }
     return upload;
@@ -127,7 +135,8 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     if (spool != null && digest != null) {
       keep(spool, digest.state());
     }
-    UploadState stored = awaitPending();
+    UploadState stored = awaitWhile(() -> true);
+Objects.requireNonNull(copy).keepFor(stored);
     // The last append has renewed the upload's TTL, so its expiry minus the TTL is the present.
     long nowMillis = stored.getExpiresAtMillis() - stored.getTtlMillis();
     return WriteUploadResponse.newBuilder()
@@ -140,6 +149,12 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
     if (spool != null) {
       spool.close();
     }
-    chunks.close();
+    if (copy != null) {
+copy.close();
+}
+if (limit != null) {
+limit.close();
+}
+chunks.close();
   }
 }

@@ -138,13 +138,12 @@ class CompletingAtTwoNodesTest {
         new OpenUploads(registry, assets, settings, quotas, SignatureCheck.none()),
         new BlobPublisher(
             registry,
-            first.blobs,
-            first.blobs,
+            first.blobs, image -> {},
             SignatureCheck.none(),
             assets,
             Duration.ofMinutes(1),
             FailPoints.off()),
-        limit -> Spool.open(first.blobs, "n2", limit, timer),
+        new UploadSpools(first.blobs, assets, "n2", timer, timer),
         new CallReads(timer),
         FailPoints.off());
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.transfer;
 
+import java.util.List;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -40,7 +41,17 @@ record WatchedUploads(
   }
 
   @Override
-  public Optional<BlobStat> stat(String uploadId) throws IOException {
+public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException {
+return uploads.signParts(uploadId, sizeBytes, validity);
+}
+
+@Override
+public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException {
+uploads.joinParts(uploadId, partsId, etags, sizeBytes);
+}
+
+@Override
+public Optional<BlobStat> stat(String uploadId) throws IOException {
     return uploads.stat(uploadId);
   }
 

@@ -43,7 +43,7 @@ public interface BlobWriter {
 
   /** Receives a copy of an upload's bytes while they are written to the staged file. */
   interface Preview extends ByteSink {
-    void finish(Sha256 digest);
+    void finish(Sha256 digest) throws IOException;
   }
 
   /** Lets the store compute its own checksums during an upload, instead of rereading the file. */

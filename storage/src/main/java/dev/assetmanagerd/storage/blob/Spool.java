@@ -171,7 +171,9 @@ public final class Spool implements ByteSink, AutoCloseable {
   public SpooledFile finish() throws IOException {
     Path path = finishFile();
     Sha256 digest = new Sha256(sha256.finish().sha256());
-    preview.ifPresent(store -> store.finish(digest));
+    if (preview.isPresent()) {
+preview.get().finish(digest);
+}
     return new SpooledFile(
         path,
         sizeBytes,

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.storage.stream.ParallelRequests;
+import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -83,8 +85,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     int streams = options.concurrency() * options.rangesAtATime();
     // Twice the threads needed, because some may still be blocked on abandoned sources until those
     // answer or their connection closes.
-    this.ranges =
-        Threads.pool("cache-range-%d", 2 * streams, new ArrayBlockingQueue<>(2 * streams));
+    this.ranges = Threads.unqueued("cache-range-%d", 2 * (streams + ParallelRequests.MAX_EXTRA));
     Fetcher fetcher =
         new Fetcher(files, contents, space, verifier, options, counters, ranges, nanoClock);
     this.flights = new Flights(fetcher, contents, counters, options, nanoClock);
@@ -288,7 +289,15 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
-  public CacheRoom room() {
+public void offer(SpooledFile upload) throws IOException {
+Reservation reservation = new Reservation(null, CacheFiles.usedBytes(upload.path()));
+if (!has(upload.digest()) && contents.tryReserve(reservation)) {
+ReservedFile.link(files, contents, reservation, upload);
+}
+}
+
+@Override
+public CacheRoom room() {
     return new CacheRoom(files, contents, space, this::held);
   }
 

@@ -47,8 +47,13 @@ public interface BlobSource {
     return true;
   }
 
-  /**
-   * Whether this source combines several others, and updates {@link CacheCounters#received} itself.
+  /** Whether this is an object store, which serves many requests at a time, but each one slowly. */
+default boolean isBucket() {
+return false;
+}
+
+/**
+ * Whether this source combines several others, and updates {@link CacheCounters#received} itself.
    */
   default boolean countsItsBytes() {
     return false;

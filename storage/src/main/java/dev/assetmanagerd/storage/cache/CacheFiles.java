@@ -207,10 +207,14 @@ final class CacheFiles implements AutoCloseable {
     }
   }
 
-  /** Creates an empty file that only its owner can read and write. */
+  Path newPartialName() {
+return partial.resolve(Long.toString(names.incrementAndGet()));
+}
+
+/** Creates an empty file that only its owner can read and write. */
   Path newPartial() throws IOException {
     restore();
-    Path file = partial.resolve(Long.toString(names.incrementAndGet()));
+    Path file = newPartialName();
     Files.createFile(
         file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     return file;

@@ -51,6 +51,7 @@ final class GatheredRanges implements SparseChannel {
 
   private final BlobSource source;
   private final BlobPart part;
+private final int maxAhead;
 
   /** The gaps that are not read, in order. The last one ends the part. */
   private final Deque<Gap> gaps;
@@ -64,13 +65,15 @@ final class GatheredRanges implements SparseChannel {
   private volatile boolean closed;
 
   GatheredRanges(BlobSource source, BlobPart part) {
-    this.source = source;
+    int split = source.isBucket() ? RangedTransfer.BUCKET_SPLIT : 1;
+this.source = source;
     this.part = part;
     this.position = part.offset();
-    this.gaps = gapsToSkip(part);
+    this.gaps = gapsToSkip(part, REQUESTS_MAX / split);
+this.maxAhead = AHEAD_MAX / split;
   }
 
-  private static Deque<Gap> gapsToSkip(BlobPart part) {
+  private static Deque<Gap> gapsToSkip(BlobPart part, int maxRequests) {
     List<Gap> inner = new ArrayList<>();
     long first = part.nextWanted(part.offset());
     long last = first;
@@ -84,7 +87,7 @@ final class GatheredRanges implements SparseChannel {
     }
     inner.sort(Comparator.comparingLong(Gap::bytes).reversed());
     while (!inner.isEmpty()
-        && (inner.size() >= REQUESTS_MAX || inner.get(inner.size() - 1).bytes() <= extra)) {
+        && (inner.size() >= maxRequests || inner.get(inner.size() - 1).bytes() <= extra)) {
       extra -= inner.remove(inner.size() - 1).bytes();
     }
     inner.sort(Comparator.comparingLong(Gap::start));
@@ -148,7 +151,7 @@ final class GatheredRanges implements SparseChannel {
   }
 
   private void openAhead() {
-    List<Gap> next = gaps.stream().limit(AHEAD_MAX + 1).toList();
+    List<Gap> next = gaps.stream().limit(maxAhead + 1L).toList();
     try {
       for (int i = ahead.size(); i + 1 < next.size(); i++) {
         long start = next.get(i).end();

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
@@ -52,6 +53,9 @@ public interface LocalBlobs {
    * @return empty if there is no space
    */
   Optional<IncomingBlob> incoming(long sizeBytes) throws IOException;
+
+/** Adds an upload and its block index as hard links, if that evicts nothing. The file becomes readable by all users. */
+void offer(SpooledFile upload) throws IOException;
 
   /**
    * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and

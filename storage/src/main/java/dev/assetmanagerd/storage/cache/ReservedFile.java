@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.storage.blob.SpooledFile;
+import java.nio.file.Files;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
@@ -23,8 +25,24 @@ final class ReservedFile implements IncomingBlob {
     this.file = file;
   }
 
-  @Override
-  public Path file() {
+  /** Adds a finished upload without copying it. Releases the reservation in any case. */
+static void link(CacheFiles files, CacheContents contents, Reservation reservation, SpooledFile upload) throws IOException {
+try (ReservedFile blob = new ReservedFile(files, contents, reservation, files.newPartialName())) {
+Files.createLink(blob.file, upload.path());
+blob.publish(upload.digest());
+}
+if (upload.index().isPresent()) {
+Path index = Files.createLink(files.newPartialName(), upload.index().get());
+try {
+new IndexFiles(files).publish(upload.digest(), index);
+} finally {
+DurableFiles.discard(index);
+}
+}
+}
+
+@Override
+public Path file() {
     return file;
   }
 
@@ -34,7 +52,11 @@ final class ReservedFile implements IncomingBlob {
     if (sizeBytes != reservation.bytes) {
       throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.bytes);
     }
-    files.seal(file, false);
+    publish(digest);
+}
+
+private void publish(Sha256 digest) throws IOException {
+files.seal(file, false);
     CacheEntry entry = contents.publish(file, digest, "", reservation);
     ended = true;
     contents.release(entry);

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.storage.s3;
 
+import software.amazon.awssdk.services.s3.model.ListMultipartUploadsRequest;
+import software.amazon.awssdk.services.s3.model.MultipartUpload;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.storage.stream.Digests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -40,11 +43,15 @@ final class PartedUpload {
   /** The SDK changes threads for each read, and reads 16 KiB by default. */
   private static final int READ_BYTES = 256 << 10;
 
-  private record Part(
+  /** The parts that an upload may send at a time, however many others run. */
+private static final int USUAL_PARTS = 4;
+
+private record Part(
       int number, long sizeBytes, String checksum, CompletableFuture<UploadPartResponse> answer) {}
 
   final SpooledParts spooled;
-  private final S3Calls calls;
+  private final ParallelRequests requests = new ParallelRequests();
+private final S3Calls calls;
   private final boolean sha256;
 
   PartedUpload(S3Calls calls) {
@@ -117,7 +124,25 @@ final class PartedUpload {
     }
   }
 
-  /** Begins an upload, and returns its id. */
+  /** Returns the ids of the unfinished uploads to a key. */
+List<String> unfinished(String key) throws IOException {
+ListMultipartUploadsRequest request = ListMultipartUploadsRequest.builder().bucket(calls.options().bucket()).prefix(key).overrideConfiguration(calls.within(0)).build();
+return calls.await("listing uploads", 0, calls.client().listMultipartUploads(request)).uploads().stream()
+.filter(upload -> key.equals(upload.key())).map(MultipartUpload::uploadId).toList();
+}
+
+/** Aborts the unfinished uploads to a key. Failures are left to a later clean-up. */
+void abortAll(String key) {
+try {
+for (String uploadId : unfinished(key)) {
+abort(key, uploadId);
+}
+} catch (IOException e) {
+log.debug("cannot list the uploads of {}: {}", key, e.getMessage());
+}
+}
+
+/** Begins an upload, and returns its id. */
   String create(String key) throws IOException {
     CreateMultipartUploadRequest.Builder request =
         CreateMultipartUploadRequest.builder()
@@ -137,9 +162,8 @@ final class PartedUpload {
     long partSize = PartLimits.S3.partBytes(source.sizeBytes(), calls.options().partSizeBytes());
     Deque<Part> inFlight = new ArrayDeque<>();
     List<CompletedPart> done = new ArrayList<>();
-    try {
-      for (long position = 0; position < source.sizeBytes(); position += partSize) {
-        if (inFlight.size() == calls.options().partsInFlight()) {
+    try (ParallelRequests.Limit limit = requests.open(USUAL_PARTS, calls.options().partsInFlight())) { for (long position = 0; position < source.sizeBytes(); position += partSize) {
+        if (!limit.allowsMore(inFlight.size())) {
           done.add(finish(key, inFlight.remove()));
         }
         long size = Math.min(partSize, source.sizeBytes() - position);
@@ -175,7 +199,7 @@ final class PartedUpload {
     return new Part(number, size, checksum, calls.client().uploadPart(request.build(), body));
   }
 
-  private static AsyncRequestBody body(S3Upload.Source source, long position, long size) {
+  static AsyncRequestBody body(S3Upload.Source source, long position, long size) {
     return AsyncRequestBody.fromFile(
         config ->
             config
@@ -196,7 +220,7 @@ final class PartedUpload {
     return completed.build();
   }
 
-  private void complete(
+  void complete(
       String key, String uploadId, List<CompletedPart> parts, long sizeBytes, boolean ifAbsent)
       throws IOException {
     CompleteMultipartUploadRequest.Builder request =

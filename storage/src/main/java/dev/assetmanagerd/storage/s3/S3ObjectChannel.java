@@ -1,5 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
+import dev.assetmanagerd.storage.stream.ReadAhead;
+import java.util.Objects;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
 
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
@@ -31,6 +33,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
   private static final Logger log = LoggerFactory.getLogger(S3ObjectChannel.class);
 
   private static final int MAX_FRUITLESS = 3;
+private static final Duration END_WAIT = Duration.ofMillis(100);
   private static final int HTTP_NOT_SATISFIABLE = 416;
 
   private final S3Calls calls;
@@ -79,7 +82,17 @@ final class S3ObjectChannel implements ReadableByteChannel {
    * @throws IOException also if the object has changed
    */
   static S3ObjectChannel openVersion(S3Calls calls, String key, String etag) throws IOException {
-    S3ObjectChannel channel = new S3ObjectChannel(calls, key, 0, -1);
+    return openVersion(calls, key, etag, 0, -1);
+}
+
+/** Opens a certain version of an object, to read all of it over several connections. */
+static ReadableByteChannel openWhole(S3Calls calls, String key, String etag, long sizeBytes) throws IOException {
+return sizeBytes <= calls.options().partSizeBytes() ? openVersion(calls, key, etag) :
+ReadAhead.open((offset, length) -> openVersion(calls, key, etag, offset, offset + length), sizeBytes, calls.options().spoolDirectory());
+}
+
+private static S3ObjectChannel openVersion(S3Calls calls, String key, String etag, long offset, long end) throws IOException {
+S3ObjectChannel channel = new S3ObjectChannel(calls, key, offset, end);
     channel.etag = etag.isEmpty() ? null : etag;
     channel.connect(calls.options().timeout());
     return channel;
@@ -101,11 +114,24 @@ final class S3ObjectChannel implements ReadableByteChannel {
     target.put(source.slice(source.position(), n));
     source.position(source.position() + n);
     position += n;
-    return n;
+if (position == end) {
+awaitEnd();
+}
+return n;
   }
 
-  @Override
-  public boolean isOpen() {
+  /** Readers of a range stop at its last byte. Closing before the SDK has seen the end would cost the connection. */
+private void awaitEnd() {
+ended = true;
+try {
+var unused = Objects.requireNonNull(body).take(END_WAIT);
+} catch (IOException e) {
+log.trace("the connection for {} is not reused: {}", key, e.toString());
+}
+disconnect();
+}
+
+@Override public boolean isOpen() {
     return open;
   }
 

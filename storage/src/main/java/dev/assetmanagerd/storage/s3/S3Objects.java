@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
+import java.nio.channels.ReadableByteChannel;
 import static java.net.HttpURLConnection.HTTP_BAD_REQUEST;
 import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
@@ -162,7 +163,7 @@ final class S3Objects {
 
   /** Reads an object, and returns whether it has this digest. */
   boolean hasBytes(String key, ObjectHead head, Sha256 digest) throws IOException {
-    try (S3ObjectChannel bytes = S3ObjectChannel.openVersion(calls, key, head.etag())) {
+    try (ReadableByteChannel bytes = S3ObjectChannel.openWhole(calls, key, head.etag(), head.sizeBytes())) {
       return Hashing.sha256(bytes).digest().equals(digest);
     }
   }

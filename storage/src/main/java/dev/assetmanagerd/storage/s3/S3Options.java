@@ -18,7 +18,7 @@ import java.util.Optional;
  * @param chunkedEncoding whether bodies may be sent in signed chunks; some servers store the chunk
  *     headers, too
  * @param partSizeBytes larger files are uploaded in parts of this size, at least 5 MiB
- * @param partsInFlight number of parts that one upload sends at a time
+ * @param partsInFlight the most parts that one upload sends at a time
  * @param timeout limit for a request with all its attempts, and for the next bytes of a body. Large
  *     requests may take longer, by {@code minBytesPerSecond}
  * @param minBytesPerSecond slower uploads fail

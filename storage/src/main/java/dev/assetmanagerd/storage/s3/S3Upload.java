@@ -143,7 +143,7 @@ final class S3Upload {
     AsyncRequestBody body =
         source.sizeBytes() == 0
             ? AsyncRequestBody.empty()
-            : AsyncRequestBody.fromFile(source.file());
+            : PartedUpload.body(source, 0, source.sizeBytes());
     calls.await(
         "putting " + key, source.sizeBytes(), calls.client().putObject(request.build(), body));
   }

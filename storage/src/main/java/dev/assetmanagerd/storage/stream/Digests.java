@@ -78,7 +78,8 @@ public final class Digests implements ByteSink {
     }
   }
 
-  private static void update(MessageDigest digest, ByteBuffer bytes) {
+  /** Hashes a buffer without consuming it. */
+public static void update(MessageDigest digest, ByteBuffer bytes) {
     for (int at = bytes.position(); at < bytes.limit(); at += UPDATE_BYTES) {
       digest.update(bytes.slice(at, Math.min(UPDATE_BYTES, bytes.limit() - at)));
     }

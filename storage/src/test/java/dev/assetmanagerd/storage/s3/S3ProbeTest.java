@@ -122,7 +122,7 @@ class S3ProbeTest {
 
       assertThat(sent).isPositive();
       assertThat(proxy.count("PUT", hex)).isEqualTo(sent);
-      assertThat(proxy.count("GET", hex)).isEqualTo(1);
+      assertThat(proxy.count("GET", hex)).as("one for each range").isEqualTo(2);
     }
   }
 

@@ -62,7 +62,7 @@ public final class Bucket implements AutoCloseable {
       new Backoff(Duration.ofSeconds(10), Duration.ofMinutes(10));
   private static final Backoff PUT_RETRIES = Backoff.ofMillis(100, 2000);
   private static final int PUT_ATTEMPTS = 6;
-  private static final int CONNECTIONS = 64;
+  private static final int CONNECTIONS = 128;
   private static final int BUFFER_BYTES = 128 << 10;
 
   /** The HTTP client sets these itself. */

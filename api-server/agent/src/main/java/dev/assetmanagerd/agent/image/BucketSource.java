@@ -30,7 +30,12 @@ final class BucketSource implements BlobSource {
     return "bucket";
   }
 
-  private SignedRequest sign() {
+  @Override
+public boolean isBucket() {
+return true;
+}
+
+private SignedRequest sign() {
     return cluster.ask(
         AgentServiceGrpc.getSignDownloadMethod(),
         SignDownloadRequest.newBuilder()

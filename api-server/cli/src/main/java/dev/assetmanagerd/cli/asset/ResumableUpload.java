@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.asset;
 
+import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.OutputFile;
@@ -65,6 +66,7 @@ final class ResumableUpload {
             file,
             () -> {
               Upload unused = client.changeOnce(channel -> writeRest(channel, id));
+return SentParts.getDefaultInstance();
             });
     Files.deleteIfExists(state);
     return asset;

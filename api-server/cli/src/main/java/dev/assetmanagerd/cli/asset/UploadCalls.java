@@ -1,5 +1,7 @@
 package dev.assetmanagerd.cli.asset;
 
+import java.util.function.Supplier;
+import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailedException;
@@ -34,7 +36,7 @@ final class UploadCalls {
         OpenUploadRequest.newBuilder()
             .setMetadata(metadata)
             .setChecksum(checksum)
-            .setDirect(direct)
+            .setDirect(direct).setAcceptParts(direct)
             .setResume(true)
             .setOmitChecksumSoFar(!direct)
             .build();
@@ -44,11 +46,11 @@ final class UploadCalls {
   /**
    * Completes an upload, or aborts it if it cannot become the right asset.
    *
-   * @param send brings the bytes to the cluster
+   * @param send brings the bytes to the cluster, and returns the parts that it has sent to the store itself
    */
-  Asset finish(String id, UploadedFile file, Runnable send) {
-    try {
-      send.run();
+  Asset finish(String id, UploadedFile file, Supplier<SentParts> send) {
+var request = CompleteUploadRequest.newBuilder().setUploadId(id);
+try { request.setSentParts(send.get());
     } catch (CallFailedException e) {
       abortIfChanged(id, file); // That is the cause, if the file has changed.
       if (e.reason() == ErrorReason.FILE_CHANGED) {
@@ -59,7 +61,7 @@ final class UploadCalls {
     }
     abortIfChanged(id, file);
     try {
-      return client.changeOnce(channel -> complete(channel, id));
+      return client.changeOnce(channel -> complete(channel, request.build()));
     } catch (CallFailedException e) {
       if (e.code() == Status.Code.INVALID_ARGUMENT) {
         tryToAbort(id); // It has the wrong bytes, and no others will come.
@@ -76,8 +78,7 @@ final class UploadCalls {
   }
 
   /** May be repeated: completing again returns the same asset. */
-  private static Asset complete(Channel channel, String id) {
-    var request = CompleteUploadRequest.newBuilder().setUploadId(id).build();
+  private static Asset complete(Channel channel, CompleteUploadRequest request) {
     while (true) {
       try {
         return stub(channel).completeUpload(request).getAsset();

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /** A blob in a store, from which the cache can fetch it. */
-record StoreSource(String name, BlobReader store, String location, Sha256 digest)
+record StoreSource(String name, BlobReader store, String location, Sha256 digest, boolean isBucket)
     implements BlobSource {
   @Override
   public ReadableByteChannel open(long offset, long length) throws IOException {
