@@ -103,11 +103,12 @@ class RealS3ServerTest {
   static NodeConfig config(TestNode node, URI endpoint, String bucket)
       throws ConfigurationException {
     return config(node, endpoint, bucket, Map.of());
-}
+  }
 
-static NodeConfig config(TestNode node, URI endpoint, String bucket, Map<String, String> more) throws ConfigurationException {
-Map<String, String> environment = node.environment();
-more.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
+  static NodeConfig config(TestNode node, URI endpoint, String bucket, Map<String, String> more)
+      throws ConfigurationException {
+    Map<String, String> environment = node.environment();
+    more.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
     Map.of(
             "STORAGE_BACKEND",
             "s3",

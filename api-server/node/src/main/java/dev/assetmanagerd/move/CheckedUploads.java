@@ -1,12 +1,12 @@
 package dev.assetmanagerd.move;
 
-import java.util.List;
 import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /** Signs no request for a store that is not the cluster's. */
@@ -43,19 +43,21 @@ record CheckedUploads(DirectUploads uploads, StoreIdentity identity) implements 
   }
 
   @Override
-public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException {
-identity.requireWritable();
-return uploads.signParts(uploadId, sizeBytes, validity);
-}
+  public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity)
+      throws IOException {
+    identity.requireWritable();
+    return uploads.signParts(uploadId, sizeBytes, validity);
+  }
 
-@Override
-public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException {
-identity.requireWritable();
-uploads.joinParts(uploadId, partsId, etags, sizeBytes);
-}
+  @Override
+  public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes)
+      throws IOException {
+    identity.requireWritable();
+    uploads.joinParts(uploadId, partsId, etags, sizeBytes);
+  }
 
-@Override
-public Optional<BlobStat> stat(String uploadId) throws IOException {
+  @Override
+  public Optional<BlobStat> stat(String uploadId) throws IOException {
     identity.requireReadable();
     return uploads.stat(uploadId);
   }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.setup;
 
-import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.config.StorageOptions;
@@ -12,6 +11,7 @@ import dev.assetmanagerd.storage.nfs.Mount;
 import dev.assetmanagerd.storage.nfs.MountCheck;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
 import dev.assetmanagerd.storage.s3.S3Options;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /** Opens the blob store that the configuration describes. */
 public final class BlobStores {
-  
+
   private static final long MIN_BYTES_PER_SECOND = 64 * 1024;
 
   private static final Logger log = LoggerFactory.getLogger(BlobStores.class);

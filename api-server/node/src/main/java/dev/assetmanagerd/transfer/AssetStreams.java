@@ -1,8 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import java.util.function.Supplier;
-import java.nio.file.Path;
-import dev.assetmanagerd.storage.stream.ReadAhead;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.host.files.AssetErrors;
@@ -15,13 +12,16 @@ import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.ReadAhead;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,8 +50,8 @@ final class AssetStreams {
 
   private final Supplier<Optional<Path>> spoolDirectory;
 
-AssetStreams(AssetFiles files, Supplier<Optional<Path>> spoolDirectory) {
-this.spoolDirectory = spoolDirectory;
+  AssetStreams(AssetFiles files, Supplier<Optional<Path>> spoolDirectory) {
+    this.spoolDirectory = spoolDirectory;
     this.files = files;
   }
 
@@ -80,14 +80,17 @@ this.spoolDirectory = spoolDirectory;
         }
       }
       if (asset.getChecksum().isEmpty()) {
-return store.open(asset.getLocation(), offset, length);
-}
-if (length == asset.getSizeBytes()) {
-Optional<Path> directory = spoolDirectory.get();
-return directory.isPresent() && asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3
-? ReadAhead.open((from, count) -> store.open(asset.getLocation(), from, count), length, directory.get())
-: store.open(asset.getLocation(), 0, length);
-}
+        return store.open(asset.getLocation(), offset, length);
+      }
+      if (length == asset.getSizeBytes()) {
+        Optional<Path> directory = spoolDirectory.get();
+        return directory.isPresent() && asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3
+            ? ReadAhead.open(
+                (from, count) -> store.open(asset.getLocation(), from, count),
+                length,
+                directory.get())
+            : store.open(asset.getLocation(), 0, length);
+      }
       return ofFile(files.holdVerified(asset, timeout, false), offset);
     } catch (NoSuchFileException e) {
       throw files.reported(asset, AssetErrors.missing(asset));

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import java.util.function.Consumer;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -27,7 +26,6 @@ import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -49,6 +47,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -82,11 +81,12 @@ public final class BlobPublisher {
 
   /**
    * @param storedImages gets each file that is not secret, once the store has it
- * @param reservation normally longer than the store needs to store a spooled file
+   * @param reservation normally longer than the store needs to store a spooled file
    */
   BlobPublisher(
       RegistryAccess registry,
-      BlobStore blobs, Consumer<SpooledFile> storedImages,
+      BlobStore blobs,
+      Consumer<SpooledFile> storedImages,
       SignatureCheck signatures,
       AssetSettings settings,
       Duration reservation,
@@ -209,9 +209,9 @@ public final class BlobPublisher {
                               staged, PosixFilePermissions.fromString(FileModes.SECRET)));
         }
         blobs.put(staged, location, file.digest(), file.sizeBytes());
-if (!secret && !Sha256.isUniqueLocation(location)) {
-storedImages.accept(file);
-}
+        if (!secret && !Sha256.isUniqueLocation(location)) {
+          storedImages.accept(file);
+        }
         try {
           if (file.index().isPresent() && !Sha256.isUniqueLocation(location)) {
             blobs.indexes().put(file.digest(), file.index().get());

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.transfer.v1.SignedParts;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.api.v1.Asset;
@@ -34,7 +33,7 @@ import dev.assetmanagerd.transfer.v1.ListUploadsRequest;
 import dev.assetmanagerd.transfer.v1.ListUploadsResponse;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
-import dev.assetmanagerd.transfer.v1.SignedRequest;
+import dev.assetmanagerd.transfer.v1.SignedParts;
 import dev.assetmanagerd.transfer.v1.Upload;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -104,12 +103,19 @@ final class OpenUploads {
             .orElseGet(() -> begin(scope, request, announced, exists, deadline));
     OpenUploadResponse.Builder response = OpenUploadResponse.newBuilder().setUpload(upload);
     if (direct.isPresent()) {
-      Duration validity = SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
-long size = metadata.getSizeBytes();
-response.setRequest(DirectPacks.message(direct.get().sign(upload.getId(), new Sha256(checksum), size, validity)));
-if (request.getAcceptParts()) {
-direct.get().signParts(upload.getId(), size, validity).map(OpenUploads::signedParts).ifPresent(response::setParts);
-}
+      Duration validity =
+          SIGNED_FOR.compareTo(settings.uploadTtl()) < 0 ? SIGNED_FOR : settings.uploadTtl();
+      long size = metadata.getSizeBytes();
+      response.setRequest(
+          DirectPacks.message(
+              direct.get().sign(upload.getId(), new Sha256(checksum), size, validity)));
+      if (request.getAcceptParts()) {
+        direct
+            .get()
+            .signParts(upload.getId(), size, validity)
+            .map(OpenUploads::signedParts)
+            .ifPresent(response::setParts);
+      }
     }
     return response.build();
   }
@@ -201,9 +207,12 @@ direct.get().signParts(upload.getId(), size, validity).map(OpenUploads::signedPa
   }
 
   private static SignedParts signedParts(DirectUploads.Parts parts) {
-return SignedParts.newBuilder().setId(parts.id()).setPartBytes(parts.partBytes())
-.addAllRequests(parts.requests().stream().map(DirectPacks::message).toList()).build();
-}
+    return SignedParts.newBuilder()
+        .setId(parts.id())
+        .setPartBytes(parts.partBytes())
+        .addAllRequests(parts.requests().stream().map(DirectPacks::message).toList())
+        .build();
+  }
 
   /**
    * Reports an id conflict now that would otherwise be found when the upload is completed, as far

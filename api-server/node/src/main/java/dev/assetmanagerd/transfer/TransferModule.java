@@ -1,6 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
@@ -18,8 +17,8 @@ import dev.assetmanagerd.lease.WorkingLeases;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.ServerServiceDefinition;
@@ -49,7 +48,7 @@ public final class TransferModule implements AutoCloseable {
   private final BlobPublisher publisher;
   private final Uploads uploads;
   private final UploadSpools spools;
-private final UploadWrites writes;
+  private final UploadWrites writes;
   private final Downloads downloads;
   private final List<ServerServiceDefinition> services;
 
@@ -77,12 +76,19 @@ private final UploadWrites writes;
     UploadLimits limits = settings.limits();
     this.chunks = new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new ByteCounts());
     this.spoolWriters = Threads.pool("asset-spool-%d", SPOOL_HASHERS + limits.maxRunning());
-    this.partThreads = Threads.pool("asset-part-%d", limits.maxRunning() + ParallelRequests.MAX_EXTRA);
+    this.partThreads =
+        Threads.pool("asset-part-%d", limits.maxRunning() + ParallelRequests.MAX_EXTRA);
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     this.publisher =
         new BlobPublisher(
-            registry, blobs, new UploadCaching(files.cache(), assets), signatures, assets, limits.reservation(), failPoints);
+            registry,
+            blobs,
+            new UploadCaching(files.cache(), assets),
+            signatures,
+            assets,
+            limits.reservation(),
+            failPoints);
     Ulids ids = new Ulids(new SecureRandom());
     QuotaReservations quotas = new QuotaReservations(registry, timer, ids, clock);
     this.uploads =
@@ -105,14 +111,7 @@ private final UploadWrites writes;
             assets.fetchTimeout());
     UploadCompletion completion =
         new UploadCompletion(
-            registry,
-            assets,
-            settings,
-            openUploads,
-            publisher,
-            spools,
-            reads,
-            failPoints);
+            registry, assets, settings, openUploads, publisher, spools, reads, failPoints);
     this.services =
         List.of(
             TransferServiceGrpc.bindService(
@@ -183,7 +182,7 @@ private final UploadWrites writes;
   public void close() {
     uploads.close();
     writes.close();
-spools.close();
+    spools.close();
     Threads.stop(downloadThreads);
     Threads.stop(completing);
     Threads.stop(partThreads);

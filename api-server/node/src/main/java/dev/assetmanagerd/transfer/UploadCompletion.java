@@ -1,8 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.transfer.v1.SentParts;
-import java.util.List;
-import dev.assetmanagerd.storage.stream.ReadAhead;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetReads;
@@ -26,14 +23,17 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.ReadAhead;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadResponse;
+import dev.assetmanagerd.transfer.v1.SentParts;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,8 +41,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns complete uploads into assets. Verifies all bytes once more, against the digest
- * computed when they arrived and against the size and checksum that the client announced. Blocks.
+ * Turns complete uploads into assets. Verifies all bytes once more, against the digest computed
+ * when they arrived and against the size and checksum that the client announced. Blocks.
  *
  * <p>One command registers the asset and ends the upload. So an upload becomes one asset, however
  * often it is completed, and at however many nodes. Its parts are deleted last. If the node dies
@@ -51,8 +51,6 @@ import org.slf4j.LoggerFactory;
  */
 final class UploadCompletion {
   private static final Logger log = LoggerFactory.getLogger(UploadCompletion.class);
-
-  
 
   private final RegistryAccess registry;
   private final AssetSettings assets;
@@ -71,7 +69,8 @@ final class UploadCompletion {
       AssetSettings assets,
       TransferSettings settings,
       OpenUploads uploads,
-      BlobPublisher publisher, UploadSpools spools,
+      BlobPublisher publisher,
+      UploadSpools spools,
       CallReads reads,
       FailPoints failPoints) {
     this.registry = registry;
@@ -100,7 +99,8 @@ final class UploadCompletion {
     }
   }
 
-  private CompleteUploadResponse complete(CallScope scope, String id, SentParts sent) throws IOException {
+  private CompleteUploadResponse complete(CallScope scope, String id, SentParts sent)
+      throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
     OpenUploads.Found found = uploads.findNow(id, deadline);
     Asset asset;
@@ -165,15 +165,17 @@ final class UploadCompletion {
       throw otherBytes(upload.getChecksum(), checksum);
     }
     try (UploadSpools.Copy copy = spools.take(upload.getId())) {
-Optional<SpooledFile> whole = copy.finish().filter(file -> file.digest().hex().equals(checksum));
-if (whole.isPresent()) {
-return publisher.publish(scope, wanted(upload), publisher.spooled(whole.get()), upload);
-}
-}
-Deadline deadline = readingDeadline(); String foundBefore = "";
+      Optional<SpooledFile> whole =
+          copy.finish().filter(file -> file.digest().hex().equals(checksum));
+      if (whole.isPresent()) {
+        return publisher.publish(scope, wanted(upload), publisher.spooled(whole.get()), upload);
+      }
+    }
+    Deadline deadline = readingDeadline();
+    String foundBefore = "";
     while (true) {
       try (Spool spool = spools.openWhole(upload.getOffset())) {
-copy(found, spool, deadline);
+        copy(found, spool, deadline);
         SpooledFile bytes = spool.finish();
         String stored = bytes.digest().hex();
         if (stored.equals(checksum)) {
@@ -199,20 +201,30 @@ copy(found, spool, deadline);
   }
 
   private void copy(OpenUploads.Found found, Spool spool, Deadline deadline) throws IOException {
-long size = found.state().getOffset();
-List<ReadAhead.Piece> pieces = found.parts().stream()
-.map(part -> new ReadAhead.Piece(part.getSizeBytes(), () -> settings.parts().openPart(found.state().getId(), part.getPartId()))).toList();
-try (ReadAhead channel = new ReadAhead(pieces, spools.localDirectory())) {
-if (reads.read("upload_id", channel, size, deadline, spool) != size) {
-throw partGone(found, spool.sizeBytes());
-}
-} catch (NoSuchFileException e) {
-throw partGone(found, spool.sizeBytes());
-}
-}
+    long size = found.state().getOffset();
+    List<ReadAhead.Piece> pieces =
+        found.parts().stream()
+            .map(
+                part ->
+                    new ReadAhead.Piece(
+                        part.getSizeBytes(),
+                        () -> settings.parts().openPart(found.state().getId(), part.getPartId())))
+            .toList();
+    try (ReadAhead channel = new ReadAhead(pieces, spools.localDirectory())) {
+      if (reads.read("upload_id", channel, size, deadline, spool) != size) {
+        throw partGone(found, spool.sizeBytes());
+      }
+    } catch (NoSuchFileException e) {
+      throw partGone(found, spool.sizeBytes());
+    }
+  }
 
-private static RuntimeException partGone(OpenUploads.Found found, long offset) {
-UploadPart part = found.parts().stream().filter(one -> one.getOffset() <= offset).reduce((earlier, later) -> later).orElseThrow();
+  private static RuntimeException partGone(OpenUploads.Found found, long offset) {
+    UploadPart part =
+        found.parts().stream()
+            .filter(one -> one.getOffset() <= offset)
+            .reduce((earlier, later) -> later)
+            .orElseThrow();
     return ApiErrors.dataLoss(
         "upload_id: the %d bytes at offset %d are missing or damaged in the store; abort the upload and start again"
             .formatted(part.getSizeBytes(), part.getOffset()));
@@ -229,9 +241,9 @@ UploadPart part = found.parts().stream().filter(one -> one.getOffset() <= offset
                         "upload_id: the upload is direct, and the store of this node does not support direct uploads"));
     long announced = OpenUploads.metadata(upload).getSizeBytes();
     if (!sent.getPartsId().isEmpty()) {
-direct.joinParts(upload.getId(), sent.getPartsId(), sent.getEtagsList(), announced);
-}
-Optional<BlobStat> stat = direct.stat(upload.getId());
+      direct.joinParts(upload.getId(), sent.getPartsId(), sent.getEtagsList(), announced);
+    }
+    Optional<BlobStat> stat = direct.stat(upload.getId());
     if (stat.isEmpty()) {
       throw ApiErrors.failedPrecondition(
           "upload_id: the store has no bytes of the upload yet; first send the file to"

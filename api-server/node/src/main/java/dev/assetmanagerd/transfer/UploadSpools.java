@@ -1,153 +1,177 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.storage.blob.Spool;
-import java.util.Map;
-import dev.assetmanagerd.log.v1.UploadState;
-import org.slf4j.Logger;
-import java.util.Objects;
-import dev.assetmanagerd.storage.blob.BlobWriter;
-import java.util.concurrent.Executor;
-import java.nio.ByteBuffer;
-import java.util.concurrent.ConcurrentHashMap;
-import java.io.IOException;
-import java.util.Optional;
-import dev.assetmanagerd.storage.blob.SpooledFile;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import dev.assetmanagerd.storage.file.ByteSink;
-import java.nio.file.Path;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.log.v1.UploadState;
+import dev.assetmanagerd.storage.blob.BlobWriter;
+import dev.assetmanagerd.storage.blob.Spool;
+import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.file.ByteSink;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /**
- * The spool files of resumable uploads. If one stream brings a whole upload for S3, the node also spools it as one file, so that the completion
- * need not read the parts back. That copy is only a shortcut: any node can complete the upload without it. Thread-safe.
+ * The spool files of resumable uploads. If one stream brings a whole upload for S3, the node also
+ * spools it as one file, so that the completion need not read the parts back. That copy is only a
+ * shortcut: any node can complete the upload without it. Thread-safe.
  */
 final class UploadSpools implements AutoCloseable {
-private static final Logger log = LoggerFactory.getLogger(UploadSpools.class);
+  private static final Logger log = LoggerFactory.getLogger(UploadSpools.class);
 
-/** Clients complete an upload right after its last byte. */
-private static final Duration KEPT_FOR = Duration.ofSeconds(30);
+  /** Clients complete an upload right after its last byte. */
+  private static final Duration KEPT_FOR = Duration.ofSeconds(30);
 
-private static final int MAX_COPIES = 4;
+  private static final int MAX_COPIES = 4;
 
-private final BlobWriter blobs;
-private final AssetSettings assets;
-private final String nodeId;
-private final Executor writers;
-private final ScheduledExecutorService timer;
-private final Semaphore permits = new Semaphore(MAX_COPIES);
-private final Map<String, Copy> kept = new ConcurrentHashMap<>();
+  private final BlobWriter blobs;
+  private final AssetSettings assets;
+  private final String nodeId;
+  private final Executor writers;
+  private final ScheduledExecutorService timer;
+  private final Semaphore permits = new Semaphore(MAX_COPIES);
+  private final Map<String, Copy> kept = new ConcurrentHashMap<>();
 
-UploadSpools(BlobWriter blobs, AssetSettings assets, String nodeId, Executor writers, ScheduledExecutorService timer) {
-this.blobs = blobs;
-this.assets = assets;
-this.nodeId = nodeId;
-this.writers = writers;
-this.timer = timer;
-}
+  UploadSpools(
+      BlobWriter blobs,
+      AssetSettings assets,
+      String nodeId,
+      Executor writers,
+      ScheduledExecutorService timer) {
+    this.blobs = blobs;
+    this.assets = assets;
+    this.nodeId = nodeId;
+    this.writers = writers;
+    this.timer = timer;
+  }
 
-/** Returns the spool directory if the store is a bucket. Other stores stage their files in the store itself. */
-Optional<Path> localDirectory() {
-return assets.backend() == StorageBackend.STORAGE_BACKEND_S3 ? Optional.of(blobs.stagingDirectory()) : Optional.empty();
-}
+  /**
+   * Returns the spool directory if the store is a bucket. Other stores stage their files in the
+   * store itself.
+   */
+  Optional<Path> localDirectory() {
+    return assets.backend() == StorageBackend.STORAGE_BACKEND_S3
+        ? Optional.of(blobs.stagingDirectory())
+        : Optional.empty();
+  }
 
-Spool openPart(long limitBytes) throws IOException {
-return Spool.openPart(blobs, nodeId, limitBytes, writers);
-}
+  Spool openPart(long limitBytes) throws IOException {
+    return Spool.openPart(blobs, nodeId, limitBytes, writers);
+  }
 
-Spool openWhole(long limitBytes) throws IOException {
-return Spool.open(blobs, nodeId, limitBytes, writers);
-}
+  Spool openWhole(long limitBytes) throws IOException {
+    return Spool.open(blobs, nodeId, limitBytes, writers);
+  }
 
-/** Starts the copy for a stream. It stays empty unless the stream can bring the whole upload, and the disk has plenty of space. */
-Copy startCopy(UploadState upload) {
-Copy copy = new Copy();
-long size = OpenUploads.metadata(upload).getSizeBytes();
-if (upload.getOffset() == 0 && size > 0
- && localDirectory().filter(directory -> directory.toFile().getUsableSpace() / (MAX_COPIES + 1) > size).isPresent()
- && permits.tryAcquire()) {
-try {
-copy.spool = openWhole(size);
-} catch (IOException e) {
-permits.release(); // the first part reports the problem
-}
-}
-return copy;
-}
+  /**
+   * Starts the copy for a stream. It stays empty unless the stream can bring the whole upload, and
+   * the disk has plenty of space.
+   */
+  Copy startCopy(UploadState upload) {
+    Copy copy = new Copy();
+    long size = OpenUploads.metadata(upload).getSizeBytes();
+    if (upload.getOffset() == 0
+        && size > 0
+        && localDirectory()
+            .filter(directory -> directory.toFile().getUsableSpace() / (MAX_COPIES + 1) > size)
+            .isPresent()
+        && permits.tryAcquire()) {
+      try {
+        copy.spool = openWhole(size);
+      } catch (IOException e) {
+        permits.release(); // the first part reports the problem
+      }
+    }
+    return copy;
+  }
 
-/** Removes and returns the copy of an upload, which may be empty. The caller closes it. */
-Copy take(String uploadId) {
-return Objects.requireNonNullElseGet(kept.remove(uploadId), Copy::new);
-}
+  /** Removes and returns the copy of an upload, which may be empty. The caller closes it. */
+  Copy take(String uploadId) {
+    return Objects.requireNonNullElseGet(kept.remove(uploadId), Copy::new);
+  }
 
-@Override
-public void close() {
-kept.keySet().forEach(id -> take(id).close());
-}
+  @Override
+  public void close() {
+    kept.keySet().forEach(id -> take(id).close());
+  }
 
-/** All bytes of an upload so far, or none after any failure. For one thread at a time. */
-final class Copy implements ByteSink, AutoCloseable {
-private @Nullable Spool spool;
+  /** All bytes of an upload so far, or none after any failure. For one thread at a time. */
+  final class Copy implements ByteSink, AutoCloseable {
+    private @Nullable Spool spool;
 
-@Override
-public void write(ByteBuffer bytes) {
-try {
-if (spool != null) {
-spool.write(bytes);
-}
-} catch (IOException e) {
-giveUp(e);
-}
-}
+    @Override
+    public void write(ByteBuffer bytes) {
+      try {
+        if (spool != null) {
+          spool.write(bytes);
+        }
+      } catch (IOException e) {
+        giveUp(e);
+      }
+    }
 
-@Override
-public void writeZeros(long count) {
-try {
-if (spool != null) {
-spool.writeZeros(count);
-}
-} catch (IOException e) {
-giveUp(e);
-}
-}
+    @Override
+    public void writeZeros(long count) {
+      try {
+        if (spool != null) {
+          spool.writeZeros(count);
+        }
+      } catch (IOException e) {
+        giveUp(e);
+      }
+    }
 
-/** Hands the bytes over to the upload's completion, if they are all of them. */
-void keepFor(UploadState upload) {
-if (spool != null && spool.sizeBytes() == upload.getMaxBytes()) {
-var unused = timer.schedule(() -> writers.execute(() -> take(upload.getId()).close()), KEPT_FOR.toSeconds(), TimeUnit.SECONDS);
-Copy whole = new Copy();
-whole.spool = spool;
-spool = null;
-kept.put(upload.getId(), whole);
-}
-}
+    /** Hands the bytes over to the upload's completion, if they are all of them. */
+    void keepFor(UploadState upload) {
+      if (spool != null && spool.sizeBytes() == upload.getMaxBytes()) {
+        var unused =
+            timer.schedule(
+                () -> writers.execute(() -> take(upload.getId()).close()),
+                KEPT_FOR.toSeconds(),
+                TimeUnit.SECONDS);
+        Copy whole = new Copy();
+        whole.spool = spool;
+        spool = null;
+        kept.put(upload.getId(), whole);
+      }
+    }
 
-/** Returns the file, unless the cluster has moved to a directory store since. */
-Optional<SpooledFile> finish() {
-try {
-return spool == null || localDirectory().isEmpty() ? Optional.empty() : Optional.of(spool.finish());
-} catch (IOException e) {
-giveUp(e);
-return Optional.empty();
-}
-}
+    /** Returns the file, unless the cluster has moved to a directory store since. */
+    Optional<SpooledFile> finish() {
+      try {
+        return spool == null || localDirectory().isEmpty()
+            ? Optional.empty()
+            : Optional.of(spool.finish());
+      } catch (IOException e) {
+        giveUp(e);
+        return Optional.empty();
+      }
+    }
 
-private void giveUp(IOException cause) {
-log.info("an upload will be completed from its parts in the store: {}", cause.toString());
-close();
-}
+    private void giveUp(IOException cause) {
+      log.info("an upload will be completed from its parts in the store: {}", cause.toString());
+      close();
+    }
 
-@Override
-public void close() {
-if (spool != null) {
-spool.close();
-spool = null;
-permits.release();
-}
-}
-}
+    @Override
+    public void close() {
+      if (spool != null) {
+        spool.close();
+        spool = null;
+        permits.release();
+      }
+    }
+  }
 }

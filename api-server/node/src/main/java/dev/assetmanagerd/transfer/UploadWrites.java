@@ -1,6 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.storage.stream.ParallelRequests;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Ulids;
@@ -14,6 +13,7 @@ import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.Spool;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
@@ -31,15 +31,14 @@ import java.util.concurrent.ScheduledExecutorService;
 
 /** The running streams that write to resumable uploads on this node. Thread-safe. */
 final class UploadWrites implements AutoCloseable {
-/** Limits the staged parts of one stream, if parts are large. */
-private static final long MAX_PENDING_BYTES = 256 << 20;
-
+  /** Limits the staged parts of one stream, if parts are large. */
+  private static final long MAX_PENDING_BYTES = 256 << 20;
 
   private final RegistryAccess registry;
   private final TransferSettings settings;
   private final OpenUploads uploads;
   private final UploadSpools spools;
-private final ParallelRequests requests = new ParallelRequests();
+  private final ParallelRequests requests = new ParallelRequests();
   private final ExecutorService partThreads;
   private final FailPoints failPoints;
   private final Clock clock;
@@ -47,7 +46,8 @@ private final ParallelRequests requests = new ParallelRequests();
   private final InboundStreams streams;
 
   /**
-   * @param partThreads store parts; must start tasks in order, because a part waits for the one before
+   * @param partThreads store parts; must start tasks in order, because a part waits for the one
+   *     before
    * @param clock for the time in the ids of parts
    */
   UploadWrites(
@@ -76,7 +76,8 @@ private final ParallelRequests requests = new ParallelRequests();
       CallScope scope,
       UploadChunks chunks,
       ServerCallStreamObserver<WriteUploadResponse> response) {
-    return streams.start(new WriteCall(this, spools, scope, chunks, settings.partBytes()), response);
+    return streams.start(
+        new WriteCall(this, spools, scope, chunks, settings.partBytes()), response);
   }
 
   /** Number of running streams. */
@@ -113,24 +114,32 @@ private final ParallelRequests requests = new ParallelRequests();
   }
 
   /** Returns how many parts a stream may store at a time. */
-ParallelRequests.Limit limit(long partBytes) {
-long most = spools.localDirectory().isPresent() ? Math.min(ParallelRequests.PER_TRANSFER, MAX_PENDING_BYTES / partBytes) : 1;
-return requests.open(1, (int) Math.max(1, most));
-}
+  ParallelRequests.Limit limit(long partBytes) {
+    long most =
+        spools.localDirectory().isPresent()
+            ? Math.min(ParallelRequests.PER_TRANSFER, MAX_PENDING_BYTES / partBytes)
+            : 1;
+    return requests.open(1, (int) Math.max(1, most));
+  }
 
   /**
    * Stores a part. When this returns, the part is in the store, and the registry has counted it.
    *
    * @param before the upload once the part before is counted. If that fails, so does this part
- * @param digestState state of the digest at the end of the part
+   * @param digestState state of the digest at the end of the part
    */
-  UploadState append(CallScope scope, String uploadId, Future<UploadState> before, Spool part, ByteString digestState)
+  UploadState append(
+      CallScope scope,
+      String uploadId,
+      Future<UploadState> before,
+      Spool part,
+      ByteString digestState)
       throws IOException {
     String partId = ids.next(clock.millis());
     settings.parts().putPart(uploadId, partId, part.finishFile(), part.sizeBytes());
     failPoints.hit(FailPoint.UPLOAD_AFTER_PART_PUT);
     UploadState upload = await(before);
-Command.Builder command =
+    Command.Builder command =
         Command.newBuilder()
             .setAppendUpload(
                 AppendUpload.newBuilder()

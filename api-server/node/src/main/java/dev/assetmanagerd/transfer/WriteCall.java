@@ -1,29 +1,30 @@
 package dev.assetmanagerd.transfer;
 
-import java.util.Deque;
-import java.util.Objects;
-import java.util.function.BooleanSupplier;
-import java.util.concurrent.CompletableFuture;
-import dev.assetmanagerd.storage.stream.ParallelRequests;
-import java.util.ArrayDeque;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.packing.Unpacker;
 import dev.assetmanagerd.storage.blob.Spool;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
 import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A stream of bytes that continues a resumable upload.
  *
- * <p>The bytes are stored in parts. A bucket gets several at a time, but the registry counts them in order, so an upload never has a gap. When too many
- * parts are being stored, the stream waits, so the client is as fast as the store.
+ * <p>The bytes are stored in parts. A bucket gets several at a time, but the registry counts them
+ * in order, so an upload never has a gap. When too many parts are being stored, the stream waits,
+ * so the client is as fast as the store.
  */
 final class WriteCall implements InboundStream.Handler<WriteUploadRequest, WriteUploadResponse> {
   /**
@@ -34,7 +35,7 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
 
   private final UploadWrites writes;
   private final UploadSpools spools;
-private final CallScope scope;
+  private final CallScope scope;
   private final UploadChunks chunks;
   private long partBytes;
   private @Nullable UploadState upload;
@@ -42,10 +43,10 @@ private final CallScope scope;
   private @Nullable Spool spool;
 
   private UploadSpools.@Nullable Copy copy;
-private ParallelRequests.@Nullable Limit limit;
+  private ParallelRequests.@Nullable Limit limit;
 
-/** The parts that are being stored, in order. */
-private final Deque<Future<UploadState>> pending = new ArrayDeque<>();
+  /** The parts that are being stored, in order. */
+  private final Deque<Future<UploadState>> pending = new ArrayDeque<>();
 
   /** Size of the upload so far, including bytes that are not stored yet. */
   private long taken;
@@ -53,8 +54,13 @@ private final Deque<Future<UploadState>> pending = new ArrayDeque<>();
   /**
    * @param partBytes smallest size of a full part; large uploads have larger ones
    */
-  WriteCall(UploadWrites writes, UploadSpools spools, CallScope scope, UploadChunks chunks, int partBytes) {
-this.spools = spools;
+  WriteCall(
+      UploadWrites writes,
+      UploadSpools spools,
+      CallScope scope,
+      UploadChunks chunks,
+      int partBytes) {
+    this.spools = spools;
     this.chunks = chunks;
     this.writes = writes;
     this.scope = scope;
@@ -83,8 +89,8 @@ this.spools = spools;
     digest = RunningDigest.resume(begun.getDigestState());
     taken = begun.getOffset();
     partBytes = Math.max(partBytes, begun.getMaxBytes() / WHOLE_PARTS_MAX + 1);
-limit = writes.limit(partBytes);
-copy = spools.startCopy(begun);
+    limit = writes.limit(partBytes);
+    copy = spools.startCopy(begun);
   }
 
   private void take(Unpacker chunk) throws IOException {
@@ -108,23 +114,30 @@ copy = spools.startCopy(begun);
   }
 
   /** Starts storing a part, as soon as the limit allows it. */
-private void keep(Spool part, ByteString digestState) throws IOException {
-UploadState stored = awaitWhile(() -> pending.getFirst().isDone() || !Objects.requireNonNull(limit).allowsMore(pending.size()));
-Future<UploadState> before = pending.isEmpty() ? CompletableFuture.completedFuture(stored) : pending.getLast();
-pending.add(writes.submit(() -> {
-try (part) {
-return writes.append(scope, stored.getId(), before, part, digestState);
-}
-}));
-spool = null;
-}
+  private void keep(Spool part, ByteString digestState) throws IOException {
+    UploadState stored =
+        awaitWhile(
+            () ->
+                pending.getFirst().isDone()
+                    || !Objects.requireNonNull(limit).allowsMore(pending.size()));
+    Future<UploadState> before =
+        pending.isEmpty() ? CompletableFuture.completedFuture(stored) : pending.getLast();
+    pending.add(
+        writes.submit(
+            () -> {
+              try (part) {
+                return writes.append(scope, stored.getId(), before, part, digestState);
+              }
+            }));
+    spool = null;
+  }
 
-/** Waits for pending parts, oldest first, and returns the upload with them. */
-private UploadState awaitWhile(BooleanSupplier condition) throws IOException {
-while (!pending.isEmpty() && condition.getAsBoolean()) {
-upload = UploadWrites.await(pending.remove());
-}
-if (upload == null) {
+  /** Waits for pending parts, oldest first, and returns the upload with them. */
+  private UploadState awaitWhile(BooleanSupplier condition) throws IOException {
+    while (!pending.isEmpty() && condition.getAsBoolean()) {
+      upload = UploadWrites.await(pending.remove());
+    }
+    if (upload == null) {
       throw ApiErrors.invalid("header", "must be the first message; the stream was empty");
     }
     return upload;
@@ -136,7 +149,7 @@ if (upload == null) {
       keep(spool, digest.state());
     }
     UploadState stored = awaitWhile(() -> true);
-Objects.requireNonNull(copy).keepFor(stored);
+    Objects.requireNonNull(copy).keepFor(stored);
     // The last append has renewed the upload's TTL, so its expiry minus the TTL is the present.
     long nowMillis = stored.getExpiresAtMillis() - stored.getTtlMillis();
     return WriteUploadResponse.newBuilder()
@@ -150,11 +163,11 @@ Objects.requireNonNull(copy).keepFor(stored);
       spool.close();
     }
     if (copy != null) {
-copy.close();
-}
-if (limit != null) {
-limit.close();
-}
-chunks.close();
+      copy.close();
+    }
+    if (limit != null) {
+      limit.close();
+    }
+    chunks.close();
   }
 }

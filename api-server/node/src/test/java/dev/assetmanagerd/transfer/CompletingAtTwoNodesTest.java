@@ -23,7 +23,6 @@ import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.server.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobParts;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
@@ -138,7 +137,8 @@ class CompletingAtTwoNodesTest {
         new OpenUploads(registry, assets, settings, quotas, SignatureCheck.none()),
         new BlobPublisher(
             registry,
-            first.blobs, image -> {},
+            first.blobs,
+            image -> {},
             SignatureCheck.none(),
             assets,
             Duration.ofMinutes(1),

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.transfer;
 
-import java.util.List;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -8,6 +7,7 @@ import dev.assetmanagerd.transfer.v1.SignedRequest;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
@@ -41,17 +41,19 @@ record WatchedUploads(
   }
 
   @Override
-public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException {
-return uploads.signParts(uploadId, sizeBytes, validity);
-}
+  public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity)
+      throws IOException {
+    return uploads.signParts(uploadId, sizeBytes, validity);
+  }
 
-@Override
-public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException {
-uploads.joinParts(uploadId, partsId, etags, sizeBytes);
-}
+  @Override
+  public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes)
+      throws IOException {
+    uploads.joinParts(uploadId, partsId, etags, sizeBytes);
+  }
 
-@Override
-public Optional<BlobStat> stat(String uploadId) throws IOException {
+  @Override
+  public Optional<BlobStat> stat(String uploadId) throws IOException {
     return uploads.stat(uploadId);
   }
 

@@ -22,9 +22,9 @@ public final class Main {
           "footprint",
           "large");
 
-  /** Parts of "cold", "fleet" and "vms". */
+  /** Parts of "cold", "fleet", "agent" and "vms". */
   private static final List<String> PARTS =
-      List.of("writes", "swarm", "crowd", "costs", "steady", "level", "recover");
+      List.of("writes", "swarm", "metald", "crowd", "costs", "steady", "level", "recover");
 
   private Main() {}
 
@@ -32,9 +32,9 @@ public final class Main {
   public static void main(String[] arguments) throws Exception {
     List<String> names = new ArrayList<>(Arrays.asList(arguments));
     boolean quick = names.remove("--quick");
-    List<String> largeOptions = names.stream().dropWhile(name -> !name.startsWith("--")).toList();
-    if (names.contains("large")) {
-      names = names.subList(0, names.size() - largeOptions.size());
+    List<String> flags = names.stream().dropWhile(name -> !name.startsWith("--")).toList();
+    if (names.contains("large") || names.contains("transfer")) {
+      names = names.subList(0, names.size() - flags.size());
     }
     if (names.contains("all")) {
       names = ALL;
@@ -60,7 +60,9 @@ public final class Main {
     int exitCode = 0;
     for (String name : names) {
       if (name.equals("large")) {
-        exitCode = LargeVmBench.run(report, directory.resolve(name), quick, largeOptions);
+        exitCode |= LargeVmBench.run(report, directory.resolve(name), quick, flags);
+      } else if (name.equals("transfer")) {
+        exitCode |= TransferBench.run(report, directory.resolve(name), quick, flags);
       } else {
         run(name, options, report, quick);
       }
@@ -75,7 +77,7 @@ public final class Main {
       case "cold" -> new ColdBench(options, report).run(false);
       case "writes" -> new ColdBench(options, report).run(true);
       case "prepare" -> new PrepareBench(options, report).run();
-      case "transfer" -> new TransferBench(options, report, quick).run();
+      case "metald" -> new AgentBench(options, report, quick).compareStarts();
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();

@@ -10,15 +10,63 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** Counts the bytes of transfers on the wire, and times the shipped command line. */
-final class TransferBench {
+@Command(
+    name = "bench transfer",
+    showDefaultValues = true,
+    sortOptions = false,
+    mixinStandardHelpOptions = true)
+final class TransferBench implements Callable<Integer> {
+  enum Case {
+    IMAGE,
+    THROTTLED,
+    WIRE,
+    DIRECTORY
+  }
 
   private static final long MIB = 1 << 20;
   private static final long GIB = 1 << 30;
   private static final String OURS = System.getProperty("bench.launcher.new");
+
+  @Option(names = "--cases", split = ",", description = "The groups of rows.")
+  private Set<Case> cases = EnumSet.allOf(Case.class);
+
+  @Option(names = "--mib", description = "The size of the image in IMAGE.")
+  private int mib = 1024;
+
+  @Option(names = "--rounds", description = "The rounds of IMAGE and DIRECTORY.")
+  private int rounds = 3;
+
+  @Option(
+      names = "--throttled-mib",
+      description =
+          "The size of the image in THROTTLED. s5cmd is at its best with multiples of 250.")
+  private int throttledMib = 500;
+
+  @Option(
+      names = "--rate",
+      description = "The bytes per second of each S3 connection in THROTTLED.")
+  private long rate = 2_500_000;
+
+  @Option(
+      names = "--nodes",
+      description =
+          "The nodes in IMAGE and THROTTLED. With more than one, the agent does not use the node that got the upload.")
+  private int nodeCount = 1;
+
+  @Option(
+      names = "--launcher",
+      description = "The program for IMAGE and THROTTLED, such as that of an older tree.")
+  private String launcher = OURS;
 
   private final Report report;
   private final Path directory;
@@ -27,23 +75,52 @@ final class TransferBench {
   /** Divides the sizes in a quick run. */
   private final int scale;
 
-  TransferBench(BenchOptions options, Report report, boolean quick) throws IOException {
+  private TransferBench(Report report, Path directory, boolean quick) throws IOException {
     this.report = report;
-    this.directory = Files.createDirectories(options.directory().resolve("transfer"));
+    this.directory = Files.createDirectories(directory);
     this.images = new Ext4Images(directory);
     this.scale = quick ? 8 : 1;
+    mib /= scale;
+    throttledMib /= scale;
+    rounds = quick ? 1 : rounds;
   }
 
-  void run() throws Exception {
-    Path sparse = images.random(1, 2 * GIB / scale, 100 * MIB / scale);
-    report.heading("Bytes on the wire, with three nodes over MinIO");
-    if (RealServer.MINIO.isInstalled()) {
-      wire(sparse);
-    } else {
-      report.line("Left out: MinIO is not installed; see storage/s3-server/install.");
+  /** Returns the exit code. */
+  static int run(Report report, Path directory, boolean quick, List<String> options)
+      throws IOException {
+    return new CommandLine(new TransferBench(report, directory, quick))
+        .setCaseInsensitiveEnumValuesAllowed(true)
+        .execute(options.toArray(String[]::new));
+  }
+
+  @Override
+  public Integer call() throws Exception {
+    for (Case chosen : cases) {
+      ClusterOptions nodes = ClusterOptions.of(nodeCount, directory.resolve(chosen.name()));
+      switch (chosen) {
+        case IMAGE -> {
+          report.heading(
+              "An image of %d MiB of random bytes, with %d node(s) over MinIO"
+                  .formatted(mib, nodeCount));
+          new ImageTransfers(report, nodes, launcher).unthrottled(mib, rounds);
+        }
+        case THROTTLED -> {
+          report.heading(
+              "An image of %d MiB, with %d bytes a second for each connection to MinIO"
+                  .formatted(throttledMib, rate));
+          new ImageTransfers(report, nodes, launcher).throttled(throttledMib, rate);
+        }
+        case WIRE -> {
+          report.heading("Bytes on the wire, with three nodes over MinIO");
+          wire(images.random(1, 2 * GIB / scale, 100 * MIB / scale));
+        }
+        case DIRECTORY -> {
+          report.heading("Sparse images and TLS, with three nodes over a directory");
+          new TransferTimes(report, directory, rounds).run();
+        }
+      }
     }
-    report.heading("Time of commands, with three nodes over a directory");
-    new TransferTimes(report, directory, scale == 1 ? 3 : 1).run();
+    return 0;
   }
 
   private ClusterOptions nodes(String name) {
@@ -64,7 +141,7 @@ final class TransferBench {
                 Path.of(OURS));
         Relay node = Relay.to(cluster.nodes().get(2).apiPort())) {
       List<Path> versions = images.versions(120 * MIB / scale);
-      var unused = travel(node, store, versions.get(0), "first", "");
+      var unused = travel(cluster, node, store, versions.get(0), "first", "");
       report.table(
           List.of(
               "MiB",
@@ -75,12 +152,13 @@ final class TransferBench {
               "download",
               "second upload"),
           List.of(
-              travel(node, store, sparse, "sparse", ""),
-              travel(node, store, versions.get(1), "second-version", " --base first")));
+              travel(cluster, node, store, sparse, "sparse", ""),
+              travel(cluster, node, store, versions.get(1), "second-version", " --base first")));
     }
   }
 
-  private List<String> travel(Relay node, Relay store, Path image, String id, String base)
+  private List<String> travel(
+      TestCluster cluster, Relay node, Relay store, Path image, String id, String base)
       throws Exception {
     String at = " --endpoint " + node.address();
     Path copy = directory.resolve("copy");
@@ -88,6 +166,7 @@ final class TransferBench {
     var unused = node.take();
     run(OURS + " asset upload " + image + " --type rootfs --id " + id + base + at);
     bytes.add(node.take());
+    ImageTransfers.uncache(cluster, id);
     unused = store.take();
     run(OURS + " asset prefetch " + id + " --hosts n1" + at);
     bytes.add(store.take());

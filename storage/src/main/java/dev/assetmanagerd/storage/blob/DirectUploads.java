@@ -1,11 +1,11 @@
 package dev.assetmanagerd.storage.blob;
 
-import java.util.List;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -39,19 +39,23 @@ public interface DirectUploads {
       throws IOException;
 
   /** Signed requests that each upload the next {@code partBytes} of a file. */
-record Parts(String id, long partBytes, List<SignedRequest> requests) {}
+  record Parts(String id, long partBytes, List<SignedRequest> requests) {}
 
-/** Signs an upload over several connections. Empty if the file is too small for that to be faster, or the store refuses. */
-Optional<Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException;
+  /**
+   * Signs an upload over several connections. Empty if the file is too small for that to be faster,
+   * or the store refuses.
+   */
+  Optional<Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException;
 
-/**
- * Joins uploaded parts, so that {@link #stat} finds them. They are not verified yet. Does nothing if the store has no such parts, as after an
- * earlier call.
- */
-void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException;
+  /**
+   * Joins uploaded parts, so that {@link #stat} finds them. They are not verified yet. Does nothing
+   * if the store has no such parts, as after an earlier call.
+   */
+  void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes)
+      throws IOException;
 
-/**
- * Signs an upload straight to the location of a blob. Empty unless the store refuses all bytes
+  /**
+   * Signs an upload straight to the location of a blob. Empty unless the store refuses all bytes
    * but those of the digest, which makes a late or repeated request harmless.
    */
   Optional<SignedRequest> signPut(String location, Sha256 digest, long sizeBytes, Duration validity)
@@ -84,10 +88,10 @@ void joinParts(String uploadId, String partsId, List<String> etags, long sizeByt
     /** Opens the bytes that {@link #publish} would publish. The caller closes the channel. */
     ReadableByteChannel open() throws IOException;
 
-/** Like {@link #open}, but faster for a caller that reads all bytes. */
-default ReadableByteChannel openWhole() throws IOException {
-return open();
-}
+    /** Like {@link #open}, but faster for a caller that reads all bytes. */
+    default ReadableByteChannel openWhole() throws IOException {
+      return open();
+    }
 
     /**
      * Makes the bytes a blob, by a copy inside the store. When this returns, the blob is complete

@@ -172,8 +172,8 @@ public final class Spool implements ByteSink, AutoCloseable {
     Path path = finishFile();
     Sha256 digest = new Sha256(sha256.finish().sha256());
     if (preview.isPresent()) {
-preview.get().finish(digest);
-}
+      preview.get().finish(digest);
+    }
     return new SpooledFile(
         path,
         sizeBytes,

@@ -1,12 +1,12 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.stream.ParallelRequests;
-import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
@@ -24,7 +24,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Queue;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -289,15 +288,15 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
-public void offer(SpooledFile upload) throws IOException {
-Reservation reservation = new Reservation(null, CacheFiles.usedBytes(upload.path()));
-if (!has(upload.digest()) && contents.tryReserve(reservation)) {
-ReservedFile.link(files, contents, reservation, upload);
-}
-}
+  public void offer(SpooledFile upload) throws IOException {
+    Reservation reservation = new Reservation(null, CacheFiles.usedBytes(upload.path()));
+    if (!has(upload.digest()) && contents.tryReserve(reservation)) {
+      ReservedFile.link(files, contents, reservation, upload);
+    }
+  }
 
-@Override
-public CacheRoom room() {
+  @Override
+  public CacheRoom room() {
     return new CacheRoom(files, contents, space, this::held);
   }
 

@@ -48,12 +48,12 @@ public interface BlobSource {
   }
 
   /** Whether this is an object store, which serves many requests at a time, but each one slowly. */
-default boolean isBucket() {
-return false;
-}
+  default boolean isBucket() {
+    return false;
+  }
 
-/**
- * Whether this source combines several others, and updates {@link CacheCounters#received} itself.
+  /**
+   * Whether this source combines several others, and updates {@link CacheCounters#received} itself.
    */
   default boolean countsItsBytes() {
     return false;

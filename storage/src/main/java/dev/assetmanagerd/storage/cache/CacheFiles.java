@@ -208,10 +208,10 @@ final class CacheFiles implements AutoCloseable {
   }
 
   Path newPartialName() {
-return partial.resolve(Long.toString(names.incrementAndGet()));
-}
+    return partial.resolve(Long.toString(names.incrementAndGet()));
+  }
 
-/** Creates an empty file that only its owner can read and write. */
+  /** Creates an empty file that only its owner can read and write. */
   Path newPartial() throws IOException {
     restore();
     Path file = newPartialName();

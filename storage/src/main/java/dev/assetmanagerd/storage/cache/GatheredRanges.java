@@ -51,7 +51,7 @@ final class GatheredRanges implements SparseChannel {
 
   private final BlobSource source;
   private final BlobPart part;
-private final int maxAhead;
+  private final int maxAhead;
 
   /** The gaps that are not read, in order. The last one ends the part. */
   private final Deque<Gap> gaps;
@@ -66,11 +66,11 @@ private final int maxAhead;
 
   GatheredRanges(BlobSource source, BlobPart part) {
     int split = source.isBucket() ? RangedTransfer.BUCKET_SPLIT : 1;
-this.source = source;
+    this.source = source;
     this.part = part;
     this.position = part.offset();
     this.gaps = gapsToSkip(part, REQUESTS_MAX / split);
-this.maxAhead = AHEAD_MAX / split;
+    this.maxAhead = AHEAD_MAX / split;
   }
 
   private static Deque<Gap> gapsToSkip(BlobPart part, int maxRequests) {

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.index.ByteCounts;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -54,8 +54,11 @@ public interface LocalBlobs {
    */
   Optional<IncomingBlob> incoming(long sizeBytes) throws IOException;
 
-/** Adds an upload and its block index as hard links, if that evicts nothing. The file becomes readable by all users. */
-void offer(SpooledFile upload) throws IOException;
+  /**
+   * Adds an upload and its block index as hard links, if that evicts nothing. The file becomes
+   * readable by all users.
+   */
+  void offer(SpooledFile upload) throws IOException;
 
   /**
    * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and

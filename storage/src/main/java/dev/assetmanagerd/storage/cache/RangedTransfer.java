@@ -1,12 +1,12 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.stream.ParallelRequests;
-import dev.assetmanagerd.storage.stream.SparseDigest;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.EarlyFlush;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
+import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -45,13 +45,14 @@ final class RangedTransfer {
   private static final Logger log = LoggerFactory.getLogger(RangedTransfer.class);
 
   private static final int MAX_TRIES = 3;
-private static final ParallelRequests REQUESTS = new ParallelRequests();
+  private static final ParallelRequests REQUESTS = new ParallelRequests();
 
-/**
- * A bucket gets this many times more requests, for ranges that are as much smaller. With more bytes in flight, a slow link would
- * deliver the first range so late that the hosts waiting for it would give up.
- */
-static final int BUCKET_SPLIT = 4;
+  /**
+   * A bucket gets this many times more requests, for ranges that are as much smaller. With more
+   * bytes in flight, a slow link would deliver the first range so late that the hosts waiting for
+   * it would give up.
+   */
+  static final int BUCKET_SPLIT = 4;
 
   private final BlobSource source;
   private final PartialBlob partial;
@@ -112,14 +113,18 @@ static final int BUCKET_SPLIT = 4;
   void run(@Nullable BlockPlan plan, long deadlineNanos) throws IOException, InterruptedException {
     Deque<Future<Optional<PartialBlob.Range>>> running = new ArrayDeque<>();
     boolean splittable = options.rangeBytes() % (BUCKET_SPLIT * SparseDigest.SEGMENT_BYTES) == 0;
-int split = source.isBucket() && splittable ? BUCKET_SPLIT : 1;
-try (EarlyFlush flush = new EarlyFlush(partial.path()); ParallelRequests.Limit limit = REQUESTS.open(options.rangesAtATime(), split * options.rangesAtATime())) {
+    int split = source.isBucket() && splittable ? BUCKET_SPLIT : 1;
+    try (EarlyFlush flush = new EarlyFlush(partial.path());
+        ParallelRequests.Limit limit =
+            REQUESTS.open(options.rangesAtATime(), split * options.rangesAtATime())) {
       long next = partial.position();
       clearFrom(next);
-      boolean ranged = (plan != null || sizeBytes > options.rangeBytes() / split) && source.hasRanges();
+      boolean ranged =
+          (plan != null || sizeBytes > options.rangeBytes() / split) && source.hasRanges();
       long rangeBytes = ranged ? options.rangeBytes() / split : sizeBytes;
       while (next < sizeBytes || !running.isEmpty()) {
-        while (next < sizeBytes && (running.isEmpty() || (answered.isDone() && limit.allowsMore(running.size())))) {
+        while (next < sizeBytes
+            && (running.isEmpty() || (answered.isDone() && limit.allowsMore(running.size())))) {
           long end = Math.min(sizeBytes, next + rangeBytes);
           running.add(begin(part(next, end, ranged ? plan : null)));
           next = end;

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.blob.SpooledFile;
-import java.nio.file.Files;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.SpooledFile;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** A file that a caller adds to the cache, in reserved space. */
@@ -26,23 +26,26 @@ final class ReservedFile implements IncomingBlob {
   }
 
   /** Adds a finished upload without copying it. Releases the reservation in any case. */
-static void link(CacheFiles files, CacheContents contents, Reservation reservation, SpooledFile upload) throws IOException {
-try (ReservedFile blob = new ReservedFile(files, contents, reservation, files.newPartialName())) {
-Files.createLink(blob.file, upload.path());
-blob.publish(upload.digest());
-}
-if (upload.index().isPresent()) {
-Path index = Files.createLink(files.newPartialName(), upload.index().get());
-try {
-new IndexFiles(files).publish(upload.digest(), index);
-} finally {
-DurableFiles.discard(index);
-}
-}
-}
+  static void link(
+      CacheFiles files, CacheContents contents, Reservation reservation, SpooledFile upload)
+      throws IOException {
+    try (ReservedFile blob =
+        new ReservedFile(files, contents, reservation, files.newPartialName())) {
+      Files.createLink(blob.file, upload.path());
+      blob.publish(upload.digest());
+    }
+    if (upload.index().isPresent()) {
+      Path index = Files.createLink(files.newPartialName(), upload.index().get());
+      try {
+        new IndexFiles(files).publish(upload.digest(), index);
+      } finally {
+        DurableFiles.discard(index);
+      }
+    }
+  }
 
-@Override
-public Path file() {
+  @Override
+  public Path file() {
     return file;
   }
 
@@ -53,10 +56,10 @@ public Path file() {
       throw new IOException(file + " has " + sizeBytes + " bytes and not " + reservation.bytes);
     }
     publish(digest);
-}
+  }
 
-private void publish(Sha256 digest) throws IOException {
-files.seal(file, false);
+  private void publish(Sha256 digest) throws IOException {
+    files.seal(file, false);
     CacheEntry entry = contents.publish(file, digest, "", reservation);
     ended = true;
     contents.release(entry);

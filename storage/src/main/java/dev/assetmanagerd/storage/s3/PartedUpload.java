@@ -1,9 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
-import software.amazon.awssdk.services.s3.model.ListMultipartUploadsRequest;
-import software.amazon.awssdk.services.s3.model.MultipartUpload;
-import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.NoSuchFileException;
@@ -23,6 +21,8 @@ import software.amazon.awssdk.services.s3.model.ChecksumAlgorithm;
 import software.amazon.awssdk.services.s3.model.CompleteMultipartUploadRequest;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.CreateMultipartUploadRequest;
+import software.amazon.awssdk.services.s3.model.ListMultipartUploadsRequest;
+import software.amazon.awssdk.services.s3.model.MultipartUpload;
 import software.amazon.awssdk.services.s3.model.UploadPartRequest;
 import software.amazon.awssdk.services.s3.model.UploadPartResponse;
 
@@ -44,14 +44,14 @@ final class PartedUpload {
   private static final int READ_BYTES = 256 << 10;
 
   /** The parts that an upload may send at a time, however many others run. */
-private static final int USUAL_PARTS = 4;
+  private static final int USUAL_PARTS = 4;
 
-private record Part(
+  private record Part(
       int number, long sizeBytes, String checksum, CompletableFuture<UploadPartResponse> answer) {}
 
   final SpooledParts spooled;
   private final ParallelRequests requests = new ParallelRequests();
-private final S3Calls calls;
+  private final S3Calls calls;
   private final boolean sha256;
 
   PartedUpload(S3Calls calls) {
@@ -125,24 +125,34 @@ private final S3Calls calls;
   }
 
   /** Returns the ids of the unfinished uploads to a key. */
-List<String> unfinished(String key) throws IOException {
-ListMultipartUploadsRequest request = ListMultipartUploadsRequest.builder().bucket(calls.options().bucket()).prefix(key).overrideConfiguration(calls.within(0)).build();
-return calls.await("listing uploads", 0, calls.client().listMultipartUploads(request)).uploads().stream()
-.filter(upload -> key.equals(upload.key())).map(MultipartUpload::uploadId).toList();
-}
+  List<String> unfinished(String key) throws IOException {
+    ListMultipartUploadsRequest request =
+        ListMultipartUploadsRequest.builder()
+            .bucket(calls.options().bucket())
+            .prefix(key)
+            .overrideConfiguration(calls.within(0))
+            .build();
+    return calls
+        .await("listing uploads", 0, calls.client().listMultipartUploads(request))
+        .uploads()
+        .stream()
+        .filter(upload -> key.equals(upload.key()))
+        .map(MultipartUpload::uploadId)
+        .toList();
+  }
 
-/** Aborts the unfinished uploads to a key. Failures are left to a later clean-up. */
-void abortAll(String key) {
-try {
-for (String uploadId : unfinished(key)) {
-abort(key, uploadId);
-}
-} catch (IOException e) {
-log.debug("cannot list the uploads of {}: {}", key, e.getMessage());
-}
-}
+  /** Aborts the unfinished uploads to a key. Failures are left to a later clean-up. */
+  void abortAll(String key) {
+    try {
+      for (String uploadId : unfinished(key)) {
+        abort(key, uploadId);
+      }
+    } catch (IOException e) {
+      log.debug("cannot list the uploads of {}: {}", key, e.getMessage());
+    }
+  }
 
-/** Begins an upload, and returns its id. */
+  /** Begins an upload, and returns its id. */
   String create(String key) throws IOException {
     CreateMultipartUploadRequest.Builder request =
         CreateMultipartUploadRequest.builder()
@@ -162,7 +172,9 @@ log.debug("cannot list the uploads of {}: {}", key, e.getMessage());
     long partSize = PartLimits.S3.partBytes(source.sizeBytes(), calls.options().partSizeBytes());
     Deque<Part> inFlight = new ArrayDeque<>();
     List<CompletedPart> done = new ArrayList<>();
-    try (ParallelRequests.Limit limit = requests.open(USUAL_PARTS, calls.options().partsInFlight())) { for (long position = 0; position < source.sizeBytes(); position += partSize) {
+    try (ParallelRequests.Limit limit =
+        requests.open(USUAL_PARTS, calls.options().partsInFlight())) {
+      for (long position = 0; position < source.sizeBytes(); position += partSize) {
         if (!limit.allowsMore(inFlight.size())) {
           done.add(finish(key, inFlight.remove()));
         }

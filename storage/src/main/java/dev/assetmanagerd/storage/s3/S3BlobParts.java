@@ -69,8 +69,9 @@ final class S3BlobParts implements BlobParts {
         objects.deleteAll(some);
       }
     } catch (UncheckedIOException e) {
-      throw e.getCause(); }
-new PartedUpload(calls).abortAll(keys.joinedKey(uploadId));
+      throw e.getCause();
+    }
+    new PartedUpload(calls).abortAll(keys.joinedKey(uploadId));
   }
 
   @Override

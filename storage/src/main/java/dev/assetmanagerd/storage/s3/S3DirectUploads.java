@@ -1,29 +1,26 @@
 package dev.assetmanagerd.storage.s3;
 
-import java.util.List;
-import java.util.stream.IntStream;
-import java.util.ArrayList;
-import software.amazon.awssdk.services.s3.model.UploadPartRequest;
-import dev.assetmanagerd.storage.stream.ParallelRequests;
-import software.amazon.awssdk.services.s3.model.CompletedPart;
 import static java.net.HttpURLConnection.HTTP_BAD_REQUEST;
 import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
-
 
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
@@ -32,18 +29,20 @@ import software.amazon.awssdk.auth.credentials.StaticCredentialsProvider;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.awscore.presigner.PresignedRequest;
 import software.amazon.awssdk.core.exception.SdkException;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.UploadPartRequest;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
 /**
  * Lets clients upload directly to the object {@code .uploads/UPLOAD/direct}. To publish an upload,
  * the store copies the version that was verified.
  *
- * <p>If the store does not check SHA-256 digests, or the file comes in parts, a client can upload any bytes, and replace them
- * while the node reads them. So the store first copies them to {@code .uploads/UPLOAD/taken-…}, for
- * which no client gets a signature. That copy is verified and published. It is deleted with the
- * upload's parts at the latest.
+ * <p>If the store does not check SHA-256 digests, or the file comes in parts, a client can upload
+ * any bytes, and replace them while the node reads them. So the store first copies them to {@code
+ * .uploads/UPLOAD/taken-…}, for which no client gets a signature. That copy is verified and
+ * published. It is deleted with the upload's parts at the latest.
  */
 final class S3DirectUploads implements DirectUploads {
   private static final Logger log = LoggerFactory.getLogger(S3DirectUploads.class);
@@ -52,12 +51,13 @@ final class S3DirectUploads implements DirectUploads {
   private static final long MAX_BYTES = S3Options.MAX_PART_BYTES;
 
   /** Parts cost another copy inside the store, which a small file does not make up for. */
-private static final long MIN_PARTED_BYTES = 32 << 20;
+  private static final long MIN_PARTED_BYTES = 32 << 20;
 
-private static final PartLimits PARTS = new PartLimits(ParallelRequests.PER_TRANSFER, S3Options.MIN_PART_BYTES, MAX_BYTES);
+  private static final PartLimits PARTS =
+      new PartLimits(ParallelRequests.PER_TRANSFER, S3Options.MIN_PART_BYTES, MAX_BYTES);
 
-private final PartedUpload multipart;
-private final S3Calls calls;
+  private final PartedUpload multipart;
+  private final S3Calls calls;
   private final S3Objects objects;
   private final S3Keys keys;
   private final S3Presigner presigner;
@@ -72,8 +72,8 @@ private final S3Calls calls;
     this.attesting = attesting;
     this.credentials = resources.credentials();
     // Checksums of parts would say nothing about the file's SHA-256, which is verified afterwards.
-this.multipart = new PartedUpload(new S3Calls(calls.client(), calls.options().withMd5()));
-this.calls = calls;
+    this.multipart = new PartedUpload(new S3Calls(calls.client(), calls.options().withMd5()));
+    this.calls = calls;
     this.objects = objects;
     this.keys = keys;
     this.presigner = resources.presigner();
@@ -105,50 +105,69 @@ this.calls = calls;
   }
 
   @Override
-public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity) throws IOException {
-if (sizeBytes < MIN_PARTED_BYTES) {
-return Optional.empty();
-}
-String key = keys.joinedKey(uploadId);
-String id;
-try {
-// A repeated call gets the same parts, so that one upload cannot store more than its quota allows.
-List<String> begun = multipart.unfinished(key);
-id = begun.isEmpty() ? multipart.create(key) : begun.get(0);
-} catch (IOException e) {
-log.warn("Upload {} has to use one connection: {}", uploadId, e.getMessage());
-return Optional.empty();
-}
-long partBytes = PARTS.partBytes(sizeBytes, 0);
-List<SignedRequest> requests = new ArrayList<>();
-for (long at = 0; at < sizeBytes; at += partBytes) {
-UploadPartRequest.Builder part = UploadPartRequest.builder().bucket(calls.options().bucket()).key(key).uploadId(id)
-.partNumber(requests.size() + 1).contentLength(Math.min(partBytes, sizeBytes - at));
-requests.add(signed("PUT", signer -> presigner.presignUploadPart(request -> request.signatureDuration(validity).uploadPartRequest(part.overrideConfiguration(signer).build()))));
-}
-return Optional.of(new Parts(id, partBytes, requests));
-}
+  public Optional<DirectUploads.Parts> signParts(String uploadId, long sizeBytes, Duration validity)
+      throws IOException {
+    if (sizeBytes < MIN_PARTED_BYTES) {
+      return Optional.empty();
+    }
+    String key = keys.joinedKey(uploadId);
+    String id;
+    try {
+      // A repeated call gets the same parts, so that one upload cannot store more than its quota
+      // allows.
+      List<String> begun = multipart.unfinished(key);
+      id = begun.isEmpty() ? multipart.create(key) : begun.get(0);
+    } catch (IOException e) {
+      log.warn("Upload {} has to use one connection: {}", uploadId, e.getMessage());
+      return Optional.empty();
+    }
+    long partBytes = PARTS.partBytes(sizeBytes, 0);
+    List<SignedRequest> requests = new ArrayList<>();
+    for (long at = 0; at < sizeBytes; at += partBytes) {
+      UploadPartRequest.Builder part =
+          UploadPartRequest.builder()
+              .bucket(calls.options().bucket())
+              .key(key)
+              .uploadId(id)
+              .partNumber(requests.size() + 1)
+              .contentLength(Math.min(partBytes, sizeBytes - at));
+      requests.add(
+          signed(
+              "PUT",
+              signer ->
+                  presigner.presignUploadPart(
+                      request ->
+                          request
+                              .signatureDuration(validity)
+                              .uploadPartRequest(part.overrideConfiguration(signer).build()))));
+    }
+    return Optional.of(new Parts(id, partBytes, requests));
+  }
 
-@Override
-public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes) throws IOException {
-String key = keys.joinedKey(uploadId);
-// The id comes from the client, so it must be one of this upload.
-if (etags.size() > PARTS.maxParts() || !multipart.unfinished(key).contains(partsId)) {
-return;
-}
-List<CompletedPart> parts = IntStream.range(0, etags.size()).mapToObj(i -> CompletedPart.builder().partNumber(i + 1).eTag(etags.get(i)).build()).toList();
-try {
-multipart.complete(key, partsId, parts, sizeBytes, false);
-} catch (IOException e) {
-if (!S3Errors.hasStatus(e, HTTP_NOT_FOUND) && !S3Errors.hasStatus(e, HTTP_BAD_REQUEST)) {
-throw e;
-}
-log.info("The parts of upload {} cannot be joined: {}", uploadId, e.getMessage());
-}
-}
+  @Override
+  public void joinParts(String uploadId, String partsId, List<String> etags, long sizeBytes)
+      throws IOException {
+    String key = keys.joinedKey(uploadId);
+    // The id comes from the client, so it must be one of this upload.
+    if (etags.size() > PARTS.maxParts() || !multipart.unfinished(key).contains(partsId)) {
+      return;
+    }
+    List<CompletedPart> parts =
+        IntStream.range(0, etags.size())
+            .mapToObj(i -> CompletedPart.builder().partNumber(i + 1).eTag(etags.get(i)).build())
+            .toList();
+    try {
+      multipart.complete(key, partsId, parts, sizeBytes, false);
+    } catch (IOException e) {
+      if (!S3Errors.hasStatus(e, HTTP_NOT_FOUND) && !S3Errors.hasStatus(e, HTTP_BAD_REQUEST)) {
+        throw e;
+      }
+      log.info("The parts of upload {} cannot be joined: {}", uploadId, e.getMessage());
+    }
+  }
 
-@Override
-public SignedRequest signGet(String location, Duration validity) throws IOException {
+  @Override
+  public SignedRequest signGet(String location, Duration validity) throws IOException {
     GetObjectRequest.Builder get =
         GetObjectRequest.builder()
             .bucket(calls.options().bucket())
@@ -211,8 +230,9 @@ public SignedRequest signGet(String location, Duration validity) throws IOExcept
   @Override
   public Optional<BlobStat> stat(String uploadId) throws IOException {
     Optional<ObjectHead> single = objects.headInBucket(keys.directKey(uploadId));
-return single.isPresent() ? single.map(head -> head.stat(head.etag(), attesting))
-: objects.head(keys.joinedKey(uploadId)).map(head -> head.stat(head.etag(), false));
+    return single.isPresent()
+        ? single.map(head -> head.stat(head.etag(), attesting))
+        : objects.head(keys.joinedKey(uploadId)).map(head -> head.stat(head.etag(), false));
   }
 
   @Override
@@ -227,7 +247,7 @@ return single.isPresent() ? single.map(head -> head.stat(head.etag(), attesting)
     boolean done = false;
     try {
       String source = objects.headInBucket(direct).isPresent() ? direct : keys.joinedKey(uploadId);
-copy(uploadId, source, found.location(), key, found.sizeBytes());
+      copy(uploadId, source, found.location(), key, found.sizeBytes());
       ObjectHead head = copied(key, found.sizeBytes());
       done = true;
       return new TakenObject(uploadId, key, head.stat(head.etag(), attesting), true);
@@ -269,12 +289,12 @@ copy(uploadId, source, found.location(), key, found.sizeBytes());
     }
 
     @Override
-public ReadableByteChannel openWhole() throws IOException {
-return S3ObjectChannel.openWhole(calls, key, stat.location(), stat.sizeBytes());
-}
+    public ReadableByteChannel openWhole() throws IOException {
+      return S3ObjectChannel.openWhole(calls, key, stat.location(), stat.sizeBytes());
+    }
 
-@Override
-public void publish(String location, Sha256 digest) throws IOException {
+    @Override
+    public void publish(String location, Sha256 digest) throws IOException {
       digest.requireLocation(location);
       if (!stat.digest().orElse(digest).equals(digest)) {
         throw new IOException(

@@ -67,12 +67,15 @@ final class S3Keys {
     return uploadKeys(uploadId) + "direct";
   }
 
-  /** The object that a client's parts become. It is not the direct key, whose bytes are bound to a signed digest. */
-String joinedKey(String uploadId) {
-return uploadKeys(uploadId) + "joined";
-}
+  /**
+   * The object that a client's parts become. It is not the direct key, whose bytes are bound to a
+   * signed digest.
+   */
+  String joinedKey(String uploadId) {
+    return uploadKeys(uploadId) + "joined";
+  }
 
-/** Returns a new key each time. */
+  /** Returns a new key each time. */
   String takenKey(String uploadId) {
     return uploadKeys(uploadId) + "taken-" + UUID.randomUUID();
   }

@@ -1,16 +1,16 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.storage.stream.ReadAhead;
-import java.util.Objects;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
 
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.stream.ReadAhead;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ReadableByteChannel;
 import java.time.Duration;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +33,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
   private static final Logger log = LoggerFactory.getLogger(S3ObjectChannel.class);
 
   private static final int MAX_FRUITLESS = 3;
-private static final Duration END_WAIT = Duration.ofMillis(100);
+  private static final Duration END_WAIT = Duration.ofMillis(100);
   private static final int HTTP_NOT_SATISFIABLE = 416;
 
   private final S3Calls calls;
@@ -83,16 +83,22 @@ private static final Duration END_WAIT = Duration.ofMillis(100);
    */
   static S3ObjectChannel openVersion(S3Calls calls, String key, String etag) throws IOException {
     return openVersion(calls, key, etag, 0, -1);
-}
+  }
 
-/** Opens a certain version of an object, to read all of it over several connections. */
-static ReadableByteChannel openWhole(S3Calls calls, String key, String etag, long sizeBytes) throws IOException {
-return sizeBytes <= calls.options().partSizeBytes() ? openVersion(calls, key, etag) :
-ReadAhead.open((offset, length) -> openVersion(calls, key, etag, offset, offset + length), sizeBytes, calls.options().spoolDirectory());
-}
+  /** Opens a certain version of an object, to read all of it over several connections. */
+  static ReadableByteChannel openWhole(S3Calls calls, String key, String etag, long sizeBytes)
+      throws IOException {
+    return sizeBytes <= calls.options().partSizeBytes()
+        ? openVersion(calls, key, etag)
+        : ReadAhead.open(
+            (offset, length) -> openVersion(calls, key, etag, offset, offset + length),
+            sizeBytes,
+            calls.options().spoolDirectory());
+  }
 
-private static S3ObjectChannel openVersion(S3Calls calls, String key, String etag, long offset, long end) throws IOException {
-S3ObjectChannel channel = new S3ObjectChannel(calls, key, offset, end);
+  private static S3ObjectChannel openVersion(
+      S3Calls calls, String key, String etag, long offset, long end) throws IOException {
+    S3ObjectChannel channel = new S3ObjectChannel(calls, key, offset, end);
     channel.etag = etag.isEmpty() ? null : etag;
     channel.connect(calls.options().timeout());
     return channel;
@@ -114,24 +120,28 @@ S3ObjectChannel channel = new S3ObjectChannel(calls, key, offset, end);
     target.put(source.slice(source.position(), n));
     source.position(source.position() + n);
     position += n;
-if (position == end) {
-awaitEnd();
-}
-return n;
+    if (position == end) {
+      awaitEnd();
+    }
+    return n;
   }
 
-  /** Readers of a range stop at its last byte. Closing before the SDK has seen the end would cost the connection. */
-private void awaitEnd() {
-ended = true;
-try {
-var unused = Objects.requireNonNull(body).take(END_WAIT);
-} catch (IOException e) {
-log.trace("the connection for {} is not reused: {}", key, e.toString());
-}
-disconnect();
-}
+  /**
+   * Readers of a range stop at its last byte. Closing before the SDK has seen the end would cost
+   * the connection.
+   */
+  private void awaitEnd() {
+    ended = true;
+    try {
+      var unused = Objects.requireNonNull(body).take(END_WAIT);
+    } catch (IOException e) {
+      log.trace("the connection for {} is not reused: {}", key, e.toString());
+    }
+    disconnect();
+  }
 
-@Override public boolean isOpen() {
+  @Override
+  public boolean isOpen() {
     return open;
   }
 

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.s3;
 
-import java.nio.channels.ReadableByteChannel;
 import static java.net.HttpURLConnection.HTTP_BAD_REQUEST;
 import static java.net.HttpURLConnection.HTTP_NOT_FOUND;
 import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
@@ -9,6 +8,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
 import java.nio.file.NoSuchFileException;
 import java.time.DateTimeException;
 import java.time.Instant;
@@ -163,7 +163,8 @@ final class S3Objects {
 
   /** Reads an object, and returns whether it has this digest. */
   boolean hasBytes(String key, ObjectHead head, Sha256 digest) throws IOException {
-    try (ReadableByteChannel bytes = S3ObjectChannel.openWhole(calls, key, head.etag(), head.sizeBytes())) {
+    try (ReadableByteChannel bytes =
+        S3ObjectChannel.openWhole(calls, key, head.etag(), head.sizeBytes())) {
       return Hashing.sha256(bytes).digest().equals(digest);
     }
   }

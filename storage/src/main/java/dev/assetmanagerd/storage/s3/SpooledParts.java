@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.s3;
 
-import org.jspecify.annotations.Nullable;
 import dev.assetmanagerd.storage.blob.BlobWriter;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.stream.Digests;
@@ -11,6 +10,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Computes the checksums of a blob's parts while it is spooled. The server compares each part with
@@ -48,74 +48,74 @@ final class SpooledParts {
 
   BlobWriter.Preview preview() {
     return new Checksums();
-}
+  }
 
-private final class Checksums implements BlobWriter.Preview {
-private final MessageDigest part = PartDigests.newDigest(options.checksums());
-private final List<byte[]> parts = new ArrayList<>();
-private long filled;
+  private final class Checksums implements BlobWriter.Preview {
+    private final MessageDigest part = PartDigests.newDigest(options.checksums());
+    private final List<byte[]> parts = new ArrayList<>();
+    private long filled;
 
-/** The latest zeros. Hashing them is put off, in case they fill the whole part. */
-private long unhashedZeros;
+    /** The latest zeros. Hashing them is put off, in case they fill the whole part. */
+    private long unhashedZeros;
 
-/** The checksum of a full part of zeros, once there has been one. */
-private byte @Nullable [] ofZeros;
+    /** The checksum of a full part of zeros, once there has been one. */
+    private byte @Nullable [] ofZeros;
 
-@Override
-public void write(ByteBuffer bytes) throws IOException {
-for (int at = bytes.position(); at < bytes.limit(); ) {
-int length = (int) Math.min(bytes.limit() - at, room());
-hashZeros();
-Digests.update(part, bytes.slice(at, length));
-at += length;
-filled += length;
-}
-}
+    @Override
+    public void write(ByteBuffer bytes) throws IOException {
+      for (int at = bytes.position(); at < bytes.limit(); ) {
+        int length = (int) Math.min(bytes.limit() - at, room());
+        hashZeros();
+        Digests.update(part, bytes.slice(at, length));
+        at += length;
+        filled += length;
+      }
+    }
 
-@Override
-public void writeZeros(long count) throws IOException {
-for (long left = count; left > 0; ) {
-long length = Math.min(left, room());
-unhashedZeros += length;
-filled += length;
-left -= length;
-}
-}
+    @Override
+    public void writeZeros(long count) throws IOException {
+      for (long left = count; left > 0; ) {
+        long length = Math.min(left, room());
+        unhashedZeros += length;
+        filled += length;
+        left -= length;
+      }
+    }
 
-/** Starts the next part if this one is full, and returns how many bytes fit into it. */
-private long room() throws IOException {
-if (filled == options.partSizeBytes()) {
-endPart();
-}
-return options.partSizeBytes() - filled;
-}
+    /** Starts the next part if this one is full, and returns how many bytes fit into it. */
+    private long room() throws IOException {
+      if (filled == options.partSizeBytes()) {
+        endPart();
+      }
+      return options.partSizeBytes() - filled;
+    }
 
-private void endPart() throws IOException {
-boolean allZeros = unhashedZeros == options.partSizeBytes();
-byte[] checksum = allZeros ? ofZeros : null;
-if (checksum == null) {
-hashZeros();
-checksum = part.digest();
-}
-if (allZeros) {
-ofZeros = checksum;
-}
-parts.add(checksum);
-unhashedZeros = 0;
-filled = 0;
-}
+    private void endPart() throws IOException {
+      boolean allZeros = unhashedZeros == options.partSizeBytes();
+      byte[] checksum = allZeros ? ofZeros : null;
+      if (checksum == null) {
+        hashZeros();
+        checksum = part.digest();
+      }
+      if (allZeros) {
+        ofZeros = checksum;
+      }
+      parts.add(checksum);
+      unhashedZeros = 0;
+      filled = 0;
+    }
 
-private void hashZeros() throws IOException {
-Digests.hashZeros(unhashedZeros, zeros -> Digests.update(part, zeros));
-unhashedZeros = 0;
-}
+    private void hashZeros() throws IOException {
+      Digests.hashZeros(unhashedZeros, zeros -> Digests.update(part, zeros));
+      unhashedZeros = 0;
+    }
 
-@Override
-public void finish(Sha256 digest) throws IOException {
-if (!parts.isEmpty()) {
-endPart();
-put(digest, parts);
-}
-}
-}
+    @Override
+    public void finish(Sha256 digest) throws IOException {
+      if (!parts.isEmpty()) {
+        endPart();
+        put(digest, parts);
+      }
+    }
+  }
 }

@@ -79,7 +79,7 @@ public final class Digests implements ByteSink {
   }
 
   /** Hashes a buffer without consuming it. */
-public static void update(MessageDigest digest, ByteBuffer bytes) {
+  public static void update(MessageDigest digest, ByteBuffer bytes) {
     for (int at = bytes.position(); at < bytes.limit(); at += UPDATE_BYTES) {
       digest.update(bytes.slice(at, Math.min(UPDATE_BYTES, bytes.limit() - at)));
     }

@@ -1,54 +1,57 @@
 package dev.assetmanagerd.storage.cache;
 
-import java.nio.file.Path;
-import java.util.Set;
-import java.io.IOException;
-import java.util.stream.Stream;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.assetmanagerd.storage.blob.Sha256;
-import java.nio.file.Files;
-import java.util.Random;
-import java.time.Duration;
-import org.junit.jupiter.api.Test;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.io.TempDir;
-import java.time.Clock;
 import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
 import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class OfferedUploadsTest {
-private static final int SIZE = 600 << 10;
+  private static final int SIZE = 600 << 10;
 
-@TempDir private Path directory;
+  @TempDir private Path directory;
 
-@Test
-void uploadTakesOnlyFreeSpaceAndCanBeErased() throws IOException {
-try (BlobCache cache = BlobCache.open(BlobCacheOptions.of(directory.resolve("cache"), 1 << 20, 1, Duration.ofMinutes(1)), digests -> Set.of(), Clock.systemUTC())) {
-Sha256 first = offer(cache, 1);
-Sha256 second = offer(cache, 2);
-assertThat(cache.verify(first)).isTrue();
-assertThat(cache.digests()).containsExactly(first);
+  @Test
+  void uploadTakesOnlyFreeSpaceAndCanBeErased() throws IOException {
+    try (BlobCache cache =
+        BlobCache.open(
+            BlobCacheOptions.of(directory.resolve("cache"), 1 << 20, 1, Duration.ofMinutes(1)),
+            digests -> Set.of(),
+            Clock.systemUTC())) {
+      Sha256 first = offer(cache, 1);
+      Sha256 second = offer(cache, 2);
+      assertThat(cache.verify(first)).isTrue();
+      assertThat(cache.digests()).containsExactly(first);
 
-assertThat(cache.erase(List.of(first))).isTrue();
-try (Stream<Path> files = Files.walk(directory)) {
-assertThat(files).noneMatch(file -> file.toFile().length() == SIZE);
-}
-assertThat(offer(cache, 2)).isEqualTo(second);
-assertThat(cache.digests()).containsExactly(second);
-}
-}
+      assertThat(cache.erase(List.of(first))).isTrue();
+      try (Stream<Path> files = Files.walk(directory)) {
+        assertThat(files).noneMatch(file -> file.toFile().length() == SIZE);
+      }
+      assertThat(offer(cache, 2)).isEqualTo(second);
+      assertThat(cache.digests()).containsExactly(second);
+    }
+  }
 
-private Sha256 offer(BlobCache cache, int seed) throws IOException {
-byte[] bytes = new byte[SIZE];
-new Random(seed).nextBytes(bytes);
-try (Spool spool = Spool.open(directory, "n1", SIZE, Runnable::run)) {
-spool.write(ByteBuffer.wrap(bytes));
-SpooledFile file = spool.finish();
-cache.offer(file);
-return file.digest();
-}
-}
+  private Sha256 offer(BlobCache cache, int seed) throws IOException {
+    byte[] bytes = new byte[SIZE];
+    new Random(seed).nextBytes(bytes);
+    try (Spool spool = Spool.open(directory, "n1", SIZE, Runnable::run)) {
+      spool.write(ByteBuffer.wrap(bytes));
+      SpooledFile file = spool.finish();
+      cache.offer(file);
+      return file.digest();
+    }
+  }
 }

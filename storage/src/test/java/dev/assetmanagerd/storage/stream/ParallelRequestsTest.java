@@ -1,28 +1,29 @@
 package dev.assetmanagerd.storage.stream;
 
-import java.util.stream.Stream;
-import java.util.List;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
+
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 
 class ParallelRequestsTest {
-@Test
-void onlyFourTransfersExceedTheirUsualNumberUntilOneEnds() {
-ParallelRequests requests = new ParallelRequests();
-List<ParallelRequests.Limit> limits = Stream.generate(() -> requests.open(4, 16)).limit(6).toList();
+  @Test
+  void onlyFourTransfersExceedTheirUsualNumberUntilOneEnds() {
+    ParallelRequests requests = new ParallelRequests();
+    List<ParallelRequests.Limit> limits =
+        Stream.generate(() -> requests.open(4, 16)).limit(6).toList();
 
-assertThat(limits.stream().map(ParallelRequestsTest::most)).containsExactly(16, 16, 16, 16, 4, 4);
-limits.get(0).close();
-assertThat(limits.stream().skip(4).map(ParallelRequestsTest::most)).containsExactly(16, 4);
-}
+    assertThat(limits.stream().map(ParallelRequestsTest::most))
+        .containsExactly(16, 16, 16, 16, 4, 4);
+    limits.get(0).close();
+    assertThat(limits.stream().skip(4).map(ParallelRequestsTest::most)).containsExactly(16, 4);
+  }
 
-private static int most(ParallelRequests.Limit limit) {
-int running = 0;
-while (limit.allowsMore(running)) {
-running++;
-}
-return running;
-}
+  private static int most(ParallelRequests.Limit limit) {
+    int running = 0;
+    while (limit.allowsMore(running)) {
+      running++;
+    }
+    return running;
+  }
 }

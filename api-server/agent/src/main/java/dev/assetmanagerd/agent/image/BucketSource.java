@@ -31,11 +31,11 @@ final class BucketSource implements BlobSource {
   }
 
   @Override
-public boolean isBucket() {
-return true;
-}
+  public boolean isBucket() {
+    return true;
+  }
 
-private SignedRequest sign() {
+  private SignedRequest sign() {
     return cluster.ask(
         AgentServiceGrpc.getSignDownloadMethod(),
         SignDownloadRequest.newBuilder()

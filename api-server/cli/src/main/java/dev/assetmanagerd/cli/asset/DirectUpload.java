@@ -1,38 +1,37 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.base.Threads;
-import java.util.Map;
-import java.io.InputStream;
 import com.google.common.io.ByteStreams;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Future;
-import java.nio.channels.Channels;
-import java.util.LinkedHashMap;
-import dev.assetmanagerd.storage.stream.ParallelRequests;
-import java.nio.channels.FileChannel;
-import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.transfer.v1.SignedParts;
-import java.util.Optional;
-import dev.assetmanagerd.transfer.v1.SentParts;
-import java.io.UncheckedIOException;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
+import dev.assetmanagerd.transfer.v1.SentParts;
+import dev.assetmanagerd.transfer.v1.SignedParts;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
 import io.grpc.Status;
-import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /** An upload whose bytes go straight to the store, in HTTP requests that a node has signed. */
@@ -47,7 +46,11 @@ final class DirectUpload {
 
   private final NodeClient client;
   private final UploadCalls calls;
-private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(CONNECT_TIMEOUT).build();
+  private final HttpClient http =
+      HttpClient.newBuilder()
+          .version(HttpClient.Version.HTTP_1_1)
+          .connectTimeout(CONNECT_TIMEOUT)
+          .build();
 
   DirectUpload(NodeClient client) {
     this.client = client;
@@ -58,72 +61,88 @@ private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Versi
     OpenUploadResponse opened = calls.open(metadata, file.digest(), true);
     String id = opened.getUpload().getId();
     long size = metadata.getSizeBytes();
-Optional<SentParts> parts = opened.hasParts() ? sendParts(opened.getParts(), file.path(), size, progress) : Optional.empty();
-if (parts.isPresent()) {
-try {
-return calls.finish(id, file, parts::get);
-} catch (CallFailedException e) {
-// After a failover, an older node ignores the parts, and finds no bytes.
-if (e.code() != Status.Code.FAILED_PRECONDITION || !String.valueOf(e.getMessage()).contains("has no bytes of the upload")) {
-throw e;
-}
-}
-}
-return calls.finish(id, file, () -> {
-progress.restart(0);
-try {
-var unused = send(opened.getRequest(), file.path(), 0, size);
-} catch (RuntimeException e) {
-calls.tryToAbort(id);
-throw e;
-}
-progress.sent(size);
-return SentParts.getDefaultInstance();
-});
-}
+    Optional<SentParts> parts =
+        opened.hasParts()
+            ? sendParts(opened.getParts(), file.path(), size, progress)
+            : Optional.empty();
+    if (parts.isPresent()) {
+      try {
+        return calls.finish(id, file, parts::get);
+      } catch (CallFailedException e) {
+        // After a failover, an older node ignores the parts, and finds no bytes.
+        if (e.code() != Status.Code.FAILED_PRECONDITION
+            || !String.valueOf(e.getMessage()).contains("has no bytes of the upload")) {
+          throw e;
+        }
+      }
+    }
+    return calls.finish(
+        id,
+        file,
+        () -> {
+          progress.restart(0);
+          try {
+            var unused = send(opened.getRequest(), file.path(), 0, size);
+          } catch (RuntimeException e) {
+            calls.tryToAbort(id);
+            throw e;
+          }
+          progress.sent(size);
+          return SentParts.getDefaultInstance();
+        });
+  }
 
-/** Sends all parts at once. Empty if one fails, because a store that refuses parts may still take the single request. */
-private Optional<SentParts> sendParts(SignedParts parts, Path file, long size, Progress progress) {
-ExecutorService threads = Threads.pool("upload-part-%d", ParallelRequests.PER_TRANSFER);
-try {
-Map<Future<String>, Long> lengths = new LinkedHashMap<>();
-for (SignedRequest request : parts.getRequestsList()) {
-long offset = lengths.size() * parts.getPartBytes();
-long length = Math.min(parts.getPartBytes(), size - offset);
-lengths.put(threads.submit(() -> send(request, file, offset, length)), length);
-}
-SentParts.Builder sent = SentParts.newBuilder().setPartsId(parts.getId());
-for (var part : lengths.entrySet()) {
-sent.addEtags(Await.result(part.getKey(), Await.FOREVER, Await::asIo));
-progress.sent(part.getValue());
-}
-return Optional.of(sent.build());
-} catch (IOException e) {
-return Optional.empty();
-} finally {
-threads.shutdownNow();
-}
-}
+  /**
+   * Sends all parts at once. Empty if one fails, because a store that refuses parts may still take
+   * the single request.
+   */
+  private Optional<SentParts> sendParts(
+      SignedParts parts, Path file, long size, Progress progress) {
+    ExecutorService threads = Threads.pool("upload-part-%d", ParallelRequests.PER_TRANSFER);
+    try {
+      Map<Future<String>, Long> lengths = new LinkedHashMap<>();
+      for (SignedRequest request : parts.getRequestsList()) {
+        long offset = lengths.size() * parts.getPartBytes();
+        long length = Math.min(parts.getPartBytes(), size - offset);
+        lengths.put(threads.submit(() -> send(request, file, offset, length)), length);
+      }
+      SentParts.Builder sent = SentParts.newBuilder().setPartsId(parts.getId());
+      for (var part : lengths.entrySet()) {
+        sent.addEtags(Await.result(part.getKey(), Await.FOREVER, Await::asIo));
+        progress.sent(part.getValue());
+      }
+      return Optional.of(sent.build());
+    } catch (IOException e) {
+      return Optional.empty();
+    } finally {
+      threads.shutdownNow();
+    }
+  }
 
-/** Sends a range of the file, and returns the store's ETag for it. */
-private String send(SignedRequest signed, Path file, long offset, long length) {
-try (FileChannel channel = FileChannel.open(file)) {
-return send(signed, length == 0 ? HttpRequest.BodyPublishers.noBody() :
-HttpRequest.BodyPublishers.fromPublisher(HttpRequest.BodyPublishers.ofInputStream(() -> range(channel, offset, length)), length));
-} catch (IOException e) {
-throw new CallFailedException(Status.Code.INTERNAL, "cannot read the file: " + e);
-}
-}
+  /** Sends a range of the file, and returns the store's ETag for it. */
+  private String send(SignedRequest signed, Path file, long offset, long length) {
+    try (FileChannel channel = FileChannel.open(file)) {
+      return send(
+          signed,
+          length == 0
+              ? HttpRequest.BodyPublishers.noBody()
+              : HttpRequest.BodyPublishers.fromPublisher(
+                  HttpRequest.BodyPublishers.ofInputStream(() -> range(channel, offset, length)),
+                  length));
+    } catch (IOException e) {
+      throw new CallFailedException(Status.Code.INTERNAL, "cannot read the file: " + e);
+    }
+  }
 
-private static InputStream range(FileChannel file, long offset, long length) {
-try {
-return ByteStreams.limit(Channels.newInputStream(file.position(offset)), length);
-} catch (IOException e) {
-throw new UncheckedIOException(e);
-}
-}
+  private static InputStream range(FileChannel file, long offset, long length) {
+    try {
+      return ByteStreams.limit(Channels.newInputStream(file.position(offset)), length);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
 
-private String send(SignedRequest signed, HttpRequest.BodyPublisher bytes) {
+  private String send(SignedRequest signed, HttpRequest.BodyPublisher bytes) {
     long leftMillis = Math.max(1, client.deadline().timeRemaining(TimeUnit.MILLISECONDS));
     HttpRequest.Builder request =
         HttpRequest.newBuilder(URI.create(signed.getUrl()))
@@ -155,7 +174,8 @@ private String send(SignedRequest signed, HttpRequest.BodyPublisher bytes) {
           "the store refused the bytes with HTTP status "
               + response.statusCode()
               + ": "
-              + body.substring(0, Math.min(body.length(), MAX_SHOWN_CHARS))); }
-return response.headers().firstValue("ETag").orElse("");
+              + body.substring(0, Math.min(body.length(), MAX_SHOWN_CHARS)));
+    }
+    return response.headers().firstValue("ETag").orElse("");
   }
 }

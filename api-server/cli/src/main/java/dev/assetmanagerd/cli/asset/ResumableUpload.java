@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import dev.assetmanagerd.transfer.v1.Upload;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
@@ -66,7 +66,7 @@ final class ResumableUpload {
             file,
             () -> {
               Upload unused = client.changeOnce(channel -> writeRest(channel, id));
-return SentParts.getDefaultInstance();
+              return SentParts.getDefaultInstance();
             });
     Files.deleteIfExists(state);
     return asset;

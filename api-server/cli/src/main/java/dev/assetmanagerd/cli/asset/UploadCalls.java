@@ -1,7 +1,5 @@
 package dev.assetmanagerd.cli.asset;
 
-import java.util.function.Supplier;
-import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailedException;
@@ -12,6 +10,7 @@ import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
+import dev.assetmanagerd.transfer.v1.SentParts;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc.TransferServiceBlockingStub;
 import dev.assetmanagerd.transfer.v1.Upload;
@@ -19,6 +18,7 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
+import java.util.function.Supplier;
 
 /** The calls that resumable and direct uploads share. */
 final class UploadCalls {
@@ -36,7 +36,8 @@ final class UploadCalls {
         OpenUploadRequest.newBuilder()
             .setMetadata(metadata)
             .setChecksum(checksum)
-            .setDirect(direct).setAcceptParts(direct)
+            .setDirect(direct)
+            .setAcceptParts(direct)
             .setResume(true)
             .setOmitChecksumSoFar(!direct)
             .build();
@@ -46,11 +47,13 @@ final class UploadCalls {
   /**
    * Completes an upload, or aborts it if it cannot become the right asset.
    *
-   * @param send brings the bytes to the cluster, and returns the parts that it has sent to the store itself
+   * @param send brings the bytes to the cluster, and returns the parts that it has sent to the
+   *     store itself
    */
   Asset finish(String id, UploadedFile file, Supplier<SentParts> send) {
-var request = CompleteUploadRequest.newBuilder().setUploadId(id);
-try { request.setSentParts(send.get());
+    var request = CompleteUploadRequest.newBuilder().setUploadId(id);
+    try {
+      request.setSentParts(send.get());
     } catch (CallFailedException e) {
       abortIfChanged(id, file); // That is the cause, if the file has changed.
       if (e.reason() == ErrorReason.FILE_CHANGED) {

@@ -177,7 +177,9 @@ public final class AssetFiles {
         new StoreSource(
             AssetErrors.backendName(asset),
             reader(asset),
-            asset.getLocation(), new Sha256(asset.getChecksum()), asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3));
+            asset.getLocation(),
+            new Sha256(asset.getChecksum()),
+            asset.getBackend() == StorageBackend.STORAGE_BACKEND_S3));
     return sources;
   }
 

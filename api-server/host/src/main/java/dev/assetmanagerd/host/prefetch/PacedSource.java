@@ -20,12 +20,12 @@ record PacedSource(BlobSource source, IntConsumer pace) implements BlobSource {
   }
 
   @Override
-public boolean isBucket() {
-return source.isBucket();
-}
+  public boolean isBucket() {
+    return source.isBucket();
+  }
 
-@Override
-public boolean hasRanges() throws IOException {
+  @Override
+  public boolean hasRanges() throws IOException {
     return source.hasRanges();
   }
 
