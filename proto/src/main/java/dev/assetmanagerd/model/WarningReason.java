@@ -14,6 +14,10 @@ public enum WarningReason {
       "Writes since the last save are discarded.", "Save first to keep them.", "file"),
   OWNER_ABANDONED("A forced call has given up the owner or its pending saves.", "Stop the guest."),
   SAVE_LEFT_BEHIND("A save of a deleted VM stays on this host.", "Discard it.", "save_id"),
+  SAVE_UNCONFIRMED(
+      "The awaited save was discarded, or this agent does not know the run.",
+      "Keep the directory.",
+      "save_id"),
   ALREADY_SAVED(
       "An earlier call has made this save and released the VM.", "Continue as after that call."),
   RELEASE_UNANNOUNCED(

@@ -370,14 +370,4 @@ class VmCallsTest extends VmFixture {
         .get(field)
         .getAsString();
   }
-
-  private static String reason(HttpResponse<String> error) throws IOException {
-    return ErrorProbe.of(error).getReason();
-  }
-
-  private static List<String> warnings(HttpResponse<String> answer) throws IOException {
-    VmResponse.Builder response = VmResponse.newBuilder();
-    JsonFormat.parser().ignoringUnknownFields().merge(ok(answer).toString(), response);
-    return Warnings.of(response).stream().map(Warning::getReason).toList();
-  }
 }

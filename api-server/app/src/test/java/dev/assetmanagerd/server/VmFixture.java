@@ -5,6 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.base.Strings;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
+import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.vm.v1.VmResponse;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -79,5 +83,15 @@ abstract class VmFixture extends SnapshotFixture {
 
   static JsonObject get(TestAgent agent, String name) throws Exception {
     return ok(call(agent, "Get", name, "")).getAsJsonObject("vm");
+  }
+
+  static String reason(HttpResponse<String> error) throws IOException {
+    return ErrorProbe.of(error).getReason();
+  }
+
+  static List<String> warnings(HttpResponse<String> answer) throws IOException {
+    VmResponse.Builder response = VmResponse.newBuilder();
+    JsonFormat.parser().ignoringUnknownFields().merge(ok(answer).toString(), response);
+    return Warnings.of(response).stream().map(Warning::getReason).toList();
   }
 }

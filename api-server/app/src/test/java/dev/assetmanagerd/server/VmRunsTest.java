@@ -9,10 +9,14 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Calls that are late, repeated or abandoned do not affect another run of a VM. */
 @Tag("slow")
@@ -99,5 +103,74 @@ class VmRunsTest extends VmFixture {
             call(agent, "Await", "reused", ", 'ownershipToken': " + saved.get("ownershipToken"))
                 .body())
         .contains("aborted");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"held", "released", "restarted", "moved"})
+  void waitNeverConfirmsADiscardedSave(String name) throws Exception {
+    TestAgent agent = withoutUploads(name);
+    String token = tokenOf(prepareVm(agent, name, "one", ""));
+    pause(agent, "one", "only copy");
+    JsonObject saved = ok(call(agent, "Save", name, PAUSED + (name.equals("held") ? "" : RELEASE)));
+    ok(sets(agent.api, "DiscardSnapshot", "{'id': " + saved.get("saveId") + "}"));
+    soon(
+        () ->
+            assertThat(warnings(call(agent, "Await", name, "")))
+                .containsExactly("SAVE_UNCONFIRMED"));
+
+    if (name.equals("restarted") || name.equals("moved")) {
+      TestAgent next = name.equals("moved") ? agent("next") : agent.start();
+      String later = tokenOf(prepareVm(next, name, "two", ""));
+      assertThat(warnings(call(next, "Await", name, later))).isEmpty();
+    }
+    assertThat(reason(call(agent, "Await", name, token))).isEqualTo("SAVE_DISCARDED");
+  }
+
+  @Test
+  void waitNeverConfirmsASaveWhoseRecordIsLost() throws Exception {
+    TestAgent agent = withoutUploads("record");
+    String token = tokenOf(prepareVm(agent, "record", "one", ""));
+    pause(agent, "one", "only copy");
+    String id = ok(call(agent, "Save", "record", PAUSED)).get("saveId").getAsString();
+    agent.close();
+    Files.delete(agent.directory.resolve("cache/pending/" + id + "/entry"));
+    Files.delete(agent.directory.resolve("snapshots/" + id));
+
+    assertThat(reason(call(agent.start(), "Await", "record", token))).isEqualTo("SAVE_LOST");
+  }
+
+  @Test
+  void onlyTheHostOfARunConfirmsIt() throws Exception {
+    TestAgent first = withoutUploads("first");
+    TestAgent second = agent("second");
+    String lost = tokenOf(prepareVm(first, "first", "one", ""));
+    pause(first, "one", "only copy");
+    ok(call(first, "Save", "first", PAUSED + RELEASE));
+    soon(() -> assertThat(reason(prepareVm(second, "first", "one", ""))).isEqualTo("VM_RELEASING"));
+    ok(call(second, "Release", "first", ", 'force': true"));
+    assertThat(warnings(call(second, "Await", "first", lost))).containsExactly("SAVE_UNCONFIRMED");
+    String unsaved = tokenOf(prepareVm(second, "first", "one", ""));
+    assertThat(warnings(call(second, "Await", "first", lost))).containsExactly("SAVE_UNCONFIRMED");
+
+    ok(call(second, "Release", "first", unsaved));
+    soon(() -> begin(first, "first", "two"));
+    assertThat(warnings(call(second, "Await", "first", unsaved))).isEmpty();
+  }
+
+  /** Creates a VM, and returns an agent of the same name whose saves stay pending. */
+  private TestAgent withoutUploads(String name) throws Exception {
+    TestAgent agent = agent(name);
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+            throw ApiErrors.unavailable("stalled");
+          }
+        };
+    createVm(agent.start(), name, "");
+    return agent;
+  }
+
+  private static String tokenOf(HttpResponse<String> prepared) {
+    return ", 'ownershipToken': " + ok(prepared).get("ownershipToken");
   }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.vm;
 
+import com.google.common.collect.EvictingQueue;
+import com.google.common.collect.Queues;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
 import dev.assetmanagerd.agent.snapshot.inventory.StoredRanges;
@@ -7,12 +9,15 @@ import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.model.OwnershipTokens;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -25,10 +30,14 @@ import org.slf4j.LoggerFactory;
 final class Claims {
   private static final Logger log = LoggerFactory.getLogger(Claims.class);
 
+  private static final int MAX_ENDED = 4096;
+
   private final Path root;
   private final SpaceReserve disk;
   private final SnapshotJournal journal;
   private final Map<String, Claim> byName = new ConcurrentHashMap<>();
+  private final Queue<String> endedWithoutSave =
+      Queues.synchronizedQueue(EvictingQueue.create(MAX_ENDED));
 
   Claims(Path root, SpaceReserve disk, SnapshotJournal journal) throws IOException {
     this.root = root;
@@ -119,10 +128,19 @@ final class Claims {
   /** Forgets a claim that has ended, unless another has taken its place. */
   void remove(Claim ended) throws IOException {
     if (byName.getOrDefault(ended.getName(), Claim.getDefaultInstance()).getId() == ended.getId()) {
+      if (find(ended.getName()).filter(claim -> claim.getSaveNumber() == 0).isPresent()) {
+        endedWithoutSave.add(OwnershipTokens.ofClaim(ended.getId()));
+      }
       byName.remove(ended.getName());
       Files.deleteIfExists(fileOf(ended));
       DurableFiles.syncDirectory(root);
     }
+  }
+
+  /** Whether the claim of a token is known to have made no save. A restart forgets this. */
+  boolean hasEndedWithoutSave(String token) {
+    return List.copyOf(endedWithoutSave).stream()
+        .anyMatch(ended -> OwnershipTokens.areOfOneClaim(ended, token));
   }
 
   private Path fileOf(Claim claim) {

@@ -4,6 +4,7 @@ import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Warning;
@@ -27,7 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Waits for the saves and releases of VMs. Thread-safe; blocks. */
-record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
+record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReports reports) {
   /** Answers AwaitVm. */
   VmResponse await(AwaitVmRequest request) throws IOException {
     String name = Fields.id("name", request.getName());
@@ -48,10 +49,68 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
       var unused = get(name); // fails in an outage, before the release counts as sent
       reports.sendWhenIdle(name);
     }
-    return Warnings.add(
-            confirmed(get(name), token).toBuilder(),
-            leftover.map(VmWaits::leftBehind).stream().toList())
-        .build();
+    VmResponse.Builder response = confirmed(get(name), token).toBuilder();
+    if (claim.isPresent() && last.isEmpty()) {
+      requireHead(claim.get(), response.getVm());
+    }
+    leftover.map(VmWaits::leftBehind).ifPresent(warning -> Warnings.add(response, warning));
+    checkDiscarded(response.getVm(), claim, token)
+        .ifPresent(warning -> Warnings.add(response, warning));
+    if (!token.isEmpty() && claim.isEmpty() && !knowsSavesOf(name, token)) {
+      Warnings.add(
+          response,
+          WarningReason.SAVE_UNCONFIRMED.of(
+              "this agent does not know the ownership token, so it cannot confirm any save of that run"));
+    }
+    return response.build();
+  }
+
+  /** A save also stops being pending when its record is lost. */
+  private void requireHead(Claim before, Vm vm) throws IOException {
+    String save = before.getLastSave();
+    if (!save.isEmpty()
+        && !save.equals(vm.getHead().getId())
+        && OwnershipTokens.permits(vm.getOwnershipToken(), before.getId(), 0)
+        && vm.hasOwner()
+        && claim(vm.getName()).filter(now -> now.getLastSave().equals(save)).isPresent()) {
+      throw OwnerErrors.lastSaveMissing(before);
+    }
+  }
+
+  /**
+   * Fails if the last save of the caller's run was discarded, because a success lets the caller
+   * delete its directory. A caller without a token may only be waiting for a release, and gets a
+   * warning.
+   */
+  private Optional<Warning> checkDiscarded(Vm vm, Optional<Claim> claim, String token) {
+    String run = token.isEmpty() ? claim.map(Ownership::tokenOf).orElse("") : token;
+    Optional<Publication> discarded =
+        snapshots
+            .journal()
+            .latest(save -> save.getSave().getName().equals(vm.getName()) && isOfRun(save, run))
+            .filter(save -> save.getDiscarded() && !save.getToken().equals(vm.getHead().getId()));
+    if (discarded.isPresent() && !token.isEmpty()) {
+      throw UploadQueue.discarded(discarded.get());
+    }
+    return discarded
+        .filter(save -> !ownership.isOfEarlierVm(save))
+        .map(Publication::getToken)
+        .map(
+            id ->
+                WarningReason.SAVE_UNCONFIRMED.of(
+                    "this host's last save, " + ApiErrors.quoted(id) + ", was discarded",
+                    Map.of("save_id", id)));
+  }
+
+  private static boolean isOfRun(Publication save, String token) {
+    long claim = save.getSet().getClaim();
+    return token.isEmpty()
+        || token.equals(OwnershipTokens.ofClaim(claim))
+        || token.equals(OwnershipTokens.ofRun(claim, save.getRun()));
+  }
+
+  private boolean knowsSavesOf(String name, String token) {
+    return lastSave(name, token).isPresent() || claims.hasEndedWithoutSave(token);
   }
 
   static Warning leftBehind(Publication save) {
@@ -85,12 +144,12 @@ record VmWaits(Snapshots snapshots, Ownership ownership, VmReports reports) {
           Map.of("save_id", vm.getHead().getId()));
     }
     if (!token.isEmpty()
-        && lastSave(vm.getName(), token).filter(save -> !save.getDiscarded()).isPresent()
+        && knowsSavesOf(vm.getName(), token)
         && !OwnershipTokens.areOfOneClaim(token, vm.getOwnershipToken())
         && claim
             .filter(own -> Ownership.isHeld(own) && OwnershipTokens.permits(token, own.getId(), 0))
             .isEmpty()) {
-      return response; // the caller's last save is durable, and a later owner does not concern it
+      return response; // a later owner does not concern the caller
     }
     if (vm.getOwner().getReleasing() && claim.filter(Ownership::isHeld).isEmpty()) {
       throw ErrorReason.VM_RELEASING.addTo(
