@@ -222,6 +222,7 @@ class VmCallsTest extends VmFixture {
       save(agent, "reset", PAUSED + (moment.equals("333") ? RELEASE : golden));
     }
     String latest = head("reset", "id");
+assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']"))).isEqualTo("CHECKPOINT_AMBIGUOUS");
     assertThat(warnings(atNode("Restore", "reset", golden + ", 'noUndo': true")))
         .containsExactly("CHECKPOINT_AMBIGUOUS");
     for (int i = 0; i < Integer.getInteger("restores", 10); i++) {

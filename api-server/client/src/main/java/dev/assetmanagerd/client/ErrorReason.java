@@ -62,6 +62,7 @@ public enum ErrorReason {
       "Read it again, then retry."),
   CHECKPOINT_NOT_FOUND(
       Code.NOT_FOUND, "The VM has no such checkpoint or save.", "Choose one from `GetVm`."),
+  CHECKPOINT_AMBIGUOUS(Code.INVALID_ARGUMENT, "Several checkpoints have this name.", "Remove one by its id.", "save_id"),
   TOO_MANY_CHECKPOINTS(
       Code.INVALID_ARGUMENT, "The VM keeps as many saves as it may.", "Remove checkpoints."),
   SAVE_PENDING(

@@ -29,7 +29,7 @@ import java.util.Set;
 final class VmChanges {
   private VmChanges() {}
 
-  static EditVm edit(VmViews vms, UpdateVmRequest request, List<Warning> warnings) {
+  static EditVm edit(VmViews vms, UpdateVmRequest request) {
     var unused = vms.live("name", request.getName());
     EditVm.Builder edit =
         EditVm.newBuilder()
@@ -51,7 +51,7 @@ final class VmChanges {
         .forEach(
             text ->
                 edit.addRemoveCheckpoints(
-                    vms.checkpoint("remove_checkpoints", request.getName(), text, warnings)));
+                    vms.onlyCheckpoint("remove_checkpoints", request.getName(), text)));
     if (request.getRequiresCount() > 0) {
       VmRequests.checked(
           VmOptions.newBuilder()

@@ -119,7 +119,7 @@ public record VmService(
         response,
         (scope, name) -> {
           List<Warning> warnings = new ArrayList<>();
-          EditVm edit = read(vms -> VmChanges.edit(vms, request, warnings));
+          EditVm edit = read(vms -> VmChanges.edit(vms, request));
           if (!VmChanges.needsNewHead(request)) {
             warnings.addAll(propose(scope, request, Command.newBuilder().setEditVm(edit)));
             return warnings;

@@ -209,6 +209,31 @@ public record VmViews(RegistryView view, long nowSeconds) {
 
   /** Returns the id of the save that has this id, or of the newest with this text. */
   String checkpoint(String field, String name, String text, List<Warning> warnings) {
+    List<String> ids = savesNamed(field, name, text);
+    if (ids.size() > 1) {
+      warnings.add(
+          WarningReason.CHECKPOINT_AMBIGUOUS.of(
+              "%d checkpoints are named %s; using the newest, %s"
+                  .formatted(ids.size(), ApiErrors.quoted(text), ids.get(0)),
+              Map.of("save_id", ids.get(0))));
+    }
+    return ids.get(0);
+  }
+
+  /** Rejects an ambiguous name, because each repetition of a removal would take another save. */
+  String onlyCheckpoint(String field, String name, String text) {
+    List<String> ids = savesNamed(field, name, text);
+    if (ids.size() > 1) {
+      String rule =
+          "is the name of %d checkpoints; give an id, such as %s for the newest"
+              .formatted(ids.size(), ids.get(0));
+      throw ErrorReason.CHECKPOINT_AMBIGUOUS.addTo(
+          ApiErrors.invalid(field, text, rule), Map.of("save_id", ids.get(0)));
+    }
+    return ids.get(0);
+  }
+
+  private List<String> savesNamed(String field, String name, String text) {
     Fields.requiredText(field, text, Fields.MAX_NAME_CHARS);
     List<String> kept = view.snapshots().kept(name);
     List<String> ids =
@@ -229,14 +254,7 @@ public record VmViews(RegistryView view, long nowSeconds) {
           "%s: the VM %s has no checkpoint or save %s"
               .formatted(field, ApiErrors.quoted(name), ApiErrors.quoted(text)));
     }
-    if (ids.size() > 1) {
-      warnings.add(
-          WarningReason.CHECKPOINT_AMBIGUOUS.of(
-              "%d checkpoints are named %s; using the newest, %s"
-                  .formatted(ids.size(), ApiErrors.quoted(text), ids.get(0)),
-              Map.of("save_id", ids.get(0))));
-    }
-    return ids.get(0);
+    return ids;
   }
 
   /** Answers a host. */
