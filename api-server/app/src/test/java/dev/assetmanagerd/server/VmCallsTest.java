@@ -9,6 +9,11 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.protobuf.util.JsonFormat;
 import com.google.rpc.ErrorInfo;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ExecutorService;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.model.Warnings;
@@ -316,6 +321,28 @@ assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']")
     assertThat(warnings(call(agent, "Delete", "heir", "", keyed("heir")))).isEmpty();
     assertThat(ok(call(agent, "Delete", "heir", ", 'force': true")).toString()).contains(id);
   }
+
+  @Test
+void overlappingAttemptsAllDescribeTheVmOfTheFirst() throws Exception {
+image("race");
+Callable<List<String>> lives = () -> {
+List<String> uids = new ArrayList<>();
+for (int life = 0; life < 4; life++) {
+for (var answer : List.of(atNode("Create", "race", ", 'from': 'race.set'", keyed("born" + life)), atNode("Delete", "race", "", keyed("gone" + life)))) {
+uids.add(ok(answer).getAsJsonObject("vm").get("uid").getAsString());
+}
+}
+return uids;
+};
+ExecutorService callers = Executors.newCachedThreadPool();
+var attempts = callers.invokeAll(Collections.nCopies(6, lives));
+callers.shutdown();
+
+for (var attempt : attempts) {
+assertThat(attempt.get()).isEqualTo(attempts.get(0).get());
+}
+assertThat(attempts.get(0).get().stream().distinct()).hasSize(4);
+}
 
   @Test
   void imageFollowsTheHeadAndAnOldKernelNamesItsCheckpoint() throws Exception {

@@ -14,7 +14,6 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Built;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NewHead;
@@ -243,24 +242,22 @@ final class SetDraft implements AutoCloseable {
     Deadline deadline = node.registry().deadlineAfterTransfer();
     Optional<Outcome> before = node.registry().replayed(scope, deadline);
     Asset set =
-        (before.isPresent()
-                ? before.get().getAssetRegistered()
-                : register(plan.command(), manifest, deadline))
+        (before.isPresent() ? before.get() : register(plan.command(), manifest, deadline))
+            .getAssetRegistered()
             .getAsset();
     node.notes().await(request.getVm().getName());
     return CreateSetResponse.newBuilder().setAsset(set).build();
   }
 
   /** Registers a set without new files. The caller has looked for its idempotency key. */
-  void publishAs(NewHead head) throws IOException {
-    var unused =
-        register(
-            plan.command().toBuilder().setHead(head).build(),
-            plan.stored(uploaded.keySet(), file -> file),
-            node.registry().deadlineAfterTransfer());
+  Outcome publishAs(NewHead head) throws IOException {
+    return register(
+        plan.command().toBuilder().setHead(head).build(),
+        plan.stored(uploaded.keySet(), file -> file),
+        node.registry().deadlineAfterTransfer());
   }
 
-  private AssetRegistered register(RegisterSet planned, Manifest manifest, Deadline deadline)
+  private Outcome register(RegisterSet planned, Manifest manifest, Deadline deadline)
       throws IOException {
     ByteString json = Manifests.write(manifest);
     BlobPublisher publisher = node.publisher();

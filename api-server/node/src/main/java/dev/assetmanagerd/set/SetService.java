@@ -93,9 +93,9 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   }
 
   /** Makes a VM's head of members that exist. Blocks. */
-  public void addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
+  public Outcome addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
     try (SetDraft draft = SetDraft.begin(node, scope, set, true).reserve()) {
-      draft.publishAs(head);
+      return draft.publishAs(head);
     } catch (StatusRuntimeException e) {
       // This caller uploads nothing, so it cannot send the lost bytes again.
       throw ErrorReason.of(e) == ErrorReason.BASE_UNREADABLE

@@ -280,7 +280,8 @@ public final class BlobPublisher {
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
     Content once = once(bytes);
     AssetRegistered registered =
-        retry(deadline, () -> putAndRegister(scope, asset, toStore, once, uploadId, room));
+        retry(deadline, () -> putAndRegister(scope, asset, toStore, once, uploadId, room))
+            .getAssetRegistered();
     slots.confirm(registered, toStore, registry.deadlineAfterTransfer());
     return registered.getAsset();
   }
@@ -300,7 +301,7 @@ public final class BlobPublisher {
    * @param deadline limits the pauses between attempts. The time that the store needs does not
    *     count
    */
-  public AssetRegistered retry(Deadline deadline, Attempt attempt) throws IOException {
+  public Outcome retry(Deadline deadline, Attempt attempt) throws IOException {
     long leftMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     for (int retries = 0; ; retries++) {
       long pauseMillis = BACKOFF.pause(retries).toMillis();
@@ -309,7 +310,7 @@ public final class BlobPublisher {
       }
       Outcome outcome = attempt.run();
       if (!isWorthRetrying(outcome.getRejection().getRule()) || leftMillis <= pauseMillis) {
-        return RegistryAccess.accepted(outcome).getAssetRegistered();
+        return RegistryAccess.accepted(outcome);
       }
       pause(pauseMillis, registry.deadlineAfterTransfer());
       leftMillis -= pauseMillis;

@@ -47,6 +47,7 @@ import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -73,9 +74,9 @@ public record VmService(
     Executor threads)
     implements VmServiceGrpc.AsyncService {
 
-  /** Changes a VM, and returns warnings. */
+  /** Changes a VM, and returns the outcome of its command. */
   private interface Change {
-    List<Warning> make(CallScope scope, String name) throws IOException;
+    Outcome make(CallScope scope, String name) throws IOException;
   }
 
   @Override
@@ -118,11 +119,9 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          List<Warning> warnings = new ArrayList<>();
           EditVm edit = read(vms -> VmChanges.edit(vms, request));
           if (!VmChanges.needsNewHead(request)) {
-            warnings.addAll(propose(scope, request, Command.newBuilder().setEditVm(edit)));
-            return warnings;
+            return propose(scope, Command.newBuilder().setEditVm(edit));
           }
           waits.awaitRelease(name);
           notes.requireResumable(name);
@@ -131,12 +130,10 @@ public record VmService(
               request.getImage().isEmpty()
                   ? FileUses.getDefaultInstance()
                   : new SavedDisks(sets.files(), head).uses();
-          warnings.addAll(
-              addHead(
-                  scope,
-                  request.getImage(),
-                  plans -> plans.update(request, edit, head.getAsset().getId(), disks)));
-          return warnings;
+          return addHead(
+              scope,
+              request.getImage(),
+              plans -> plans.update(request, edit, head.getAsset().getId(), disks));
         });
   }
 
@@ -151,7 +148,6 @@ public record VmService(
           if (request.getForce()) {
             return propose(
                 scope,
-                request,
                 Command.newBuilder()
                     .setForceRelease(
                         this.<ForceRelease>read(vms -> VmChanges.forceRelease(vms, request))));
@@ -161,7 +157,7 @@ public record VmService(
           if (busy.isPresent()) {
             throw ErrorReason.VM_OWNED.error("name: " + busy.get());
           }
-          return List.of();
+          return Outcome.getDefaultInstance();
         });
   }
 
@@ -181,7 +177,6 @@ public record VmService(
           String uid = read(vms -> vms.checkedUid(name, request.getUid()));
           return propose(
               scope,
-              request,
               request.getErase()
                   ? eraser.command(request, uid)
                   : Command.newBuilder()
@@ -201,9 +196,7 @@ public record VmService(
         response,
         (scope, name) ->
             propose(
-                scope,
-                request,
-                Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
+                scope, Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
   }
 
   @Override
@@ -220,7 +213,6 @@ public record VmService(
           request.getSnapshotIdsList().forEach(id -> Fields.id("snapshot_ids", id));
           return propose(
               scope,
-              request,
               Command.newBuilder()
                   .setImportVm(
                       ImportVm.newBuilder()
@@ -289,18 +281,8 @@ public record VmService(
           Fields.id("name", name);
           scope.asksFor(request);
           notes.refresh(name);
-          Optional<Outcome> before = registry.replayed(scope, registry.deadline());
-          List<Warning> warnings = new ArrayList<>();
-          try {
-            warnings.addAll(
-                before.isPresent()
-                    ? VmChanges.warningsOf(request, before.get())
-                    : change.make(scope, name));
-          } catch (StatusRuntimeException e) {
-            throw ErrorReason.of(e) == ErrorReason.VM_OWNED
-                ? VmChanges.withOwner(e, request, read(vms -> vms.rows().get(name)))
-                : e;
-          }
+          Outcome outcome = makeOnce(scope, request, name, change);
+          List<Warning> warnings = new ArrayList<>(VmChanges.warningsOf(request, outcome));
           if (VmChanges.movesNoBytes(request)) {
             notes
                 .awaitBriefly(name)
@@ -315,24 +297,41 @@ public record VmService(
           return read(
               vms ->
                   Warnings.add(
-                          VmResponse.newBuilder()
-                              .setVm(
-                                  vms.describeChanged(
-                                      name, before.orElse(Outcome.getDefaultInstance()))),
+                          VmResponse.newBuilder().setVm(vms.describeChanged(name, outcome)),
                           warnings)
                       .build());
         });
   }
 
-  private List<Warning> propose(CallScope scope, Message request, Command.Builder command) {
-    return VmChanges.warningsOf(
-        request, registry.proposeAndWait(scope, scope.keyed(command), registry.deadline()));
+  private Outcome makeOnce(CallScope scope, Message request, String name, Change change)
+      throws IOException {
+    Optional<Outcome> before = registry.replayed(scope, registry.deadline());
+    try {
+      return before.isPresent() ? before.get() : change.make(scope, name);
+    } catch (StatusRuntimeException e) {
+      Code code = e.getStatus().getCode();
+      if (code == Code.UNAVAILABLE || code == Code.DEADLINE_EXCEEDED) {
+        throw e;
+      }
+      // The obstacle may be the result of an overlapping attempt of the same call.
+      return registry
+          .replayed(scope, registry.deadline())
+          .orElseThrow(
+              () ->
+                  ErrorReason.of(e) == ErrorReason.VM_OWNED
+                      ? VmChanges.withOwner(e, request, read(vms -> vms.rows().get(name)))
+                      : e);
+    }
+  }
+
+  private Outcome propose(CallScope scope, Command.Builder command) {
+    return registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
   }
 
   /**
    * @param source the set or channel that the head is made from; may be empty
    */
-  private List<Warning> addHead(
+  private Outcome addHead(
       CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
       throws IOException {
     HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
@@ -341,11 +340,12 @@ public record VmService(
     }
     NewHead.Builder head = plan.head().toBuilder();
     boolean identifies = registry.readLocal(view -> view.has(Feature.VM_IDENTITY));
-    sets.addHead(
-        scope,
-        plan.set(),
-        (identifies ? head.addAllWarnings(plan.warnings()) : head.clearImage()).build());
-    return plan.warnings();
+    Outcome outcome =
+        sets.addHead(
+            scope,
+            plan.set(),
+            (identifies ? head.addAllWarnings(plan.warnings()) : head.clearImage()).build());
+    return identifies ? outcome : outcome.toBuilder().addAllWarnings(plan.warnings()).build();
   }
 
   /** A VM prepares its own head, so garbage collection would never see that its set is used. */
