@@ -298,6 +298,9 @@ assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']")
                 atNode("Restore", "late", old + ", 'checkpoint': '" + head("late", "id") + "'")))
         .extracting(VmCallsTest::reason)
         .containsOnly("VM_REPLACED");
+for (String command : List.of("delete late", "update late --keep=9", "restore late any")) {
+assertThatThrownBy(() -> node.run(("vm " + command + " --uid=").split(" "))).hasMessageContaining("must not be empty");
+}
     assertThat(ok(atNode("Get", "late", "")).getAsJsonObject("vm").get("options"))
         .isEqualTo(successor.getAsJsonObject("vm").get("options"));
   }

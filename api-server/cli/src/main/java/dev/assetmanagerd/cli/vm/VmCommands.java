@@ -113,11 +113,7 @@ public final class VmCommands {
             "Does not keep the latest save as a checkpoint. It expires like any other save.")
     private boolean noUndo;
 
-    @Option(
-        names = "--uid",
-        paramLabel = "UID",
-        description = "Fails unless the VM has this uid, as shown by \"vm get\".")
-    private String uid = "";
+    @Mixin private UidOption uid = new UidOption();
 
     @Override
     protected int run(NodeClient client) {
@@ -126,7 +122,7 @@ public final class VmCommands {
               .setName(name)
               .setCheckpoint(checkpoint)
               .setNoUndo(noUndo)
-              .setUid(uid);
+              .setUid(uid.value);
       return changeAndPrint(client, VmServiceGrpc.getRestoreVmMethod(), request.build());
     }
   }
@@ -176,11 +172,7 @@ public final class VmCommands {
     @Option(names = "--discard-memory", description = "Makes a paused VM boot from its disks.")
     private boolean discardMemory;
 
-    @Option(
-        names = "--uid",
-        paramLabel = "UID",
-        description = "Fails unless the VM has this uid, as shown by \"vm get\".")
-    private String uid = "";
+    @Mixin private UidOption uid = new UidOption();
 
     @Override
     protected int run(NodeClient client) {
@@ -212,7 +204,9 @@ public final class VmCommands {
       require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
       require(!request.getAllFields().isEmpty(), "give an option that says what to change");
       return changeAndPrint(
-          client, VmServiceGrpc.getUpdateVmMethod(), request.setName(name).setUid(uid).build());
+          client,
+          VmServiceGrpc.getUpdateVmMethod(),
+          request.setName(name).setUid(uid.value).build());
     }
 
     @Override

@@ -61,11 +61,7 @@ final class VmDeleteCommand extends BulkCommand {
       })
   private boolean erase;
 
-  @Option(
-      names = "--uid",
-      paramLabel = "UID",
-      description = "Fails unless the VM has this uid, as shown by \"vm get\".")
-  private String uid = "";
+  @Mixin private UidOption uid = new UidOption();
 
   private boolean hasRows;
 
@@ -83,11 +79,11 @@ final class VmDeleteCommand extends BulkCommand {
   protected int run(NodeClient client) throws IOException {
     require(names.isEmpty() != labels.isEmpty(), "give either names or --label");
     require(
-        uid.isEmpty() || (names.size() == 1 && !dryRun),
+        uid.value.isEmpty() || (names.size() == 1 && !dryRun),
         "--uid: needs exactly one name, and no --dry-run");
     List<String> named = names.stream().distinct().toList();
     if (!named.isEmpty() && !dryRun) {
-      return forEach(client, named, name -> name, name -> delete(client, name, uid));
+      return forEach(client, named, name -> name, name -> delete(client, name, uid.value));
     }
     List<Vm> chosen =
         named.isEmpty()
