@@ -7,28 +7,23 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.google.common.io.MoreFiles;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import com.google.protobuf.util.JsonFormat;
 import com.google.rpc.ErrorInfo;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ExecutorService;
-import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.RestoreVmRequest;
-import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import java.io.IOException;
 import java.io.StringWriter;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
@@ -92,6 +87,13 @@ class VmCallsTest extends VmFixture {
     assertThat(reason(call(b, "Save", "why", ""))).isEqualTo("NOT_OWNER");
     assertThat(reason(call(a, "Save", "absent", ""))).isEqualTo("VM_NOT_FOUND");
     assertThat(reason(call(a, "Save", "why", stale))).isEqualTo("STALE_TOKEN");
+    assertThat(reason(call(a, "Release", "why", stale + ", 'directory': '/earlier'")))
+        .isEqualTo("STALE_TOKEN");
+    Files.createSymbolicLink(vm(a, "link"), a.directory);
+    for (var outside : List.of(vm(b, "one"), vm(a, "link/one"))) {
+      assertThat(reason(call(a, "Prepare", "why2", ", 'targetPath': '" + outside + "'")))
+          .isEqualTo("DIRECTORY_FORBIDDEN");
+    }
     assertThat(reason(call(b, "Release", "why", stale + ", 'force': true")))
         .isEqualTo("STALE_TOKEN");
     assertThat(reason(call(a, "Create", "why", ", 'from': 'why.set'"))).isEqualTo("VM_EXISTS");
@@ -227,7 +229,8 @@ class VmCallsTest extends VmFixture {
       save(agent, "reset", PAUSED + (moment.equals("333") ? RELEASE : golden));
     }
     String latest = head("reset", "id");
-assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']"))).isEqualTo("CHECKPOINT_AMBIGUOUS");
+    assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']")))
+        .isEqualTo("CHECKPOINT_AMBIGUOUS");
     assertThat(warnings(atNode("Restore", "reset", golden + ", 'noUndo': true")))
         .containsExactly("CHECKPOINT_AMBIGUOUS");
     for (int i = 0; i < Integer.getInteger("restores", 10); i++) {
@@ -298,9 +301,10 @@ assertThat(reason(atNode("Update", "reset", ", 'removeCheckpoints': ['golden']")
                 atNode("Restore", "late", old + ", 'checkpoint': '" + head("late", "id") + "'")))
         .extracting(VmCallsTest::reason)
         .containsOnly("VM_REPLACED");
-for (String command : List.of("delete late", "update late --keep=9", "restore late any")) {
-assertThatThrownBy(() -> node.run(("vm " + command + " --uid=").split(" "))).hasMessageContaining("must not be empty");
-}
+    for (String command : List.of("delete late", "update late --keep=9", "restore late any")) {
+      assertThatThrownBy(() -> node.run(("vm " + command + " --uid=").split(" ")))
+          .hasMessageContaining("must not be empty");
+    }
     assertThat(ok(atNode("Get", "late", "")).getAsJsonObject("vm").get("options"))
         .isEqualTo(successor.getAsJsonObject("vm").get("options"));
   }
@@ -326,26 +330,30 @@ assertThatThrownBy(() -> node.run(("vm " + command + " --uid=").split(" "))).has
   }
 
   @Test
-void overlappingAttemptsAllDescribeTheVmOfTheFirst() throws Exception {
-image("race");
-Callable<List<String>> lives = () -> {
-List<String> uids = new ArrayList<>();
-for (int life = 0; life < 4; life++) {
-for (var answer : List.of(atNode("Create", "race", ", 'from': 'race.set'", keyed("born" + life)), atNode("Delete", "race", "", keyed("gone" + life)))) {
-uids.add(ok(answer).getAsJsonObject("vm").get("uid").getAsString());
-}
-}
-return uids;
-};
-ExecutorService callers = Executors.newCachedThreadPool();
-var attempts = callers.invokeAll(Collections.nCopies(6, lives));
-callers.shutdown();
+  void overlappingAttemptsAllDescribeTheVmOfTheFirst() throws Exception {
+    image("race");
+    Callable<List<String>> lives =
+        () -> {
+          List<String> uids = new ArrayList<>();
+          for (int life = 0; life < 4; life++) {
+            for (var answer :
+                List.of(
+                    atNode("Create", "race", ", 'from': 'race.set'", keyed("born" + life)),
+                    atNode("Delete", "race", "", keyed("gone" + life)))) {
+              uids.add(ok(answer).getAsJsonObject("vm").get("uid").getAsString());
+            }
+          }
+          return uids;
+        };
+    ExecutorService callers = Executors.newCachedThreadPool();
+    var attempts = callers.invokeAll(Collections.nCopies(6, lives));
+    callers.shutdown();
 
-for (var attempt : attempts) {
-assertThat(attempt.get()).isEqualTo(attempts.get(0).get());
-}
-assertThat(attempts.get(0).get().stream().distinct()).hasSize(4);
-}
+    for (var attempt : attempts) {
+      assertThat(attempt.get()).isEqualTo(attempts.get(0).get());
+    }
+    assertThat(attempts.get(0).get().stream().distinct()).hasSize(4);
+  }
 
   @Test
   void imageFollowsTheHeadAndAnOldKernelNamesItsCheckpoint() throws Exception {

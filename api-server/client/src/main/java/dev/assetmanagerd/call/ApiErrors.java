@@ -293,7 +293,7 @@ public final class ApiErrors {
       return ErrorReason.HOST_FULL.error(String.valueOf(failure.getMessage()));
     }
     if (failure instanceof WrongBytesException) {
-      return dataLoss(String.valueOf(failure.getMessage()));
+      return ErrorReason.ASSET_UNUSABLE.addTo(dataLoss(String.valueOf(failure.getMessage())));
     }
     if (failure instanceof InterruptedIOException) {
       return deadlineExceeded(String.valueOf(failure.getMessage()));
@@ -309,7 +309,7 @@ public final class ApiErrors {
       }
     }
     return switch (DiskFailure.of(failure)) {
-      case NO_SPACE -> resourceExhausted("the blob store has no space left");
+      case NO_SPACE -> ErrorReason.STORE_FULL.error("the blob store has no space left");
       case PERMISSION -> unavailable("this node lacks permissions for the blob store");
       case READ_ONLY -> unavailable("the blob store is read-only");
       case NOT_FOUND -> status(Code.INTERNAL, "a file of the blob store is gone");

@@ -118,6 +118,7 @@ public enum ErrorReason {
       Code.FAILED_PRECONDITION,
       "The directory was replaced, is not writable, or holds no prepared set.",
       "Prepare in another directory."),
+  DIRECTORY_FORBIDDEN(Code.PERMISSION_DENIED, "The directory is outside `PREPARE_ROOTS`, or on another host.", "Correct the path or the endpoint."),
   FILE_NOT_FOUND(
       Code.NOT_FOUND,
       "A file or directory does not exist.",
@@ -157,6 +158,9 @@ public enum ErrorReason {
       Code.FAILED_PRECONDITION,
       "The host lacks a tool, privilege or setting.",
       "Run `doctor` there."),
+  OVERLOADED(Code.RESOURCE_EXHAUSTED, "Too many calls are waiting.", "Retry."),
+  STORE_FULL(Code.RESOURCE_EXHAUSTED, "The blob store is full.", "Free space."),
+  RECOVERY_RECORD_DAMAGED(Code.DATA_LOSS, "A recovery record is unreadable.", "Restore it, or run `vm recover --skip-damaged`."),
   STORE_NOT_OWNED(
       Code.FAILED_PRECONDITION,
       "The cluster is recovering, or another cluster owns its store.",

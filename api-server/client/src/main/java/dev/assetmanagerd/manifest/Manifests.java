@@ -8,6 +8,7 @@ import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.PackLayer;
@@ -331,7 +332,7 @@ public final class Manifests {
     try {
       JsonFormat.parser().merge(json, manifest);
     } catch (InvalidProtocolBufferException e) {
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.ASSET_UNUSABLE.error(
           "the manifest is damaged, or needs a newer program: " + e.getMessage());
     }
     return manifest.build();

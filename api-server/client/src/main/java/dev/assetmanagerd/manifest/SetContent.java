@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
@@ -43,10 +44,11 @@ public record SetContent(Asset set, Manifest manifest, Map<String, String> membe
     Manifest manifest = VERIFIED.getIfPresent(set.getChecksum());
     if (manifest == null) {
       if (!Manifests.checksum(json).equals(set.getChecksum())) {
-        throw ApiErrors.dataLoss(
-            "set "
-                + set.getId()
-                + ": its manifest is damaged, and does not match the set's checksum");
+        throw ErrorReason.ASSET_UNUSABLE.addTo(
+            ApiErrors.dataLoss(
+                "set "
+                    + set.getId()
+                    + ": its manifest is damaged, and does not match the set's checksum"));
       }
       manifest = Manifests.read(json.toStringUtf8());
       VERIFIED.put(set.getChecksum(), manifest);

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.call;
 
+import dev.assetmanagerd.client.ErrorReason;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Status;
@@ -82,7 +83,7 @@ public final class Answers {
   }
 
   private static StatusRuntimeException refused(String field) {
-    return ApiErrors.resourceExhausted(
+    return ErrorReason.OVERLOADED.error(
         field + ": too many calls are waiting for blob data on this node; nothing was changed");
   }
 

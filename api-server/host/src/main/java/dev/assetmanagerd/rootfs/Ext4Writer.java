@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.Ext4Header;
 import java.io.IOException;
 import java.io.Writer;
@@ -171,7 +171,7 @@ public final class Ext4Writer {
             nice -> command.addAll(List.of(nice.toString(), "-n", Integer.toString(niceness))));
     command.add(
         find(words.get(0))
-            .orElseThrow(() -> ApiErrors.failedPrecondition(problem().orElse(line)))
+            .orElseThrow(() -> ErrorReason.HOST_MISCONFIGURED.error(problem().orElse(line)))
             .toString());
     command.addAll(words.subList(1, words.size()));
     Path errors = directory.resolve("errors");

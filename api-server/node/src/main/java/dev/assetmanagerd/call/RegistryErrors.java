@@ -2,6 +2,7 @@ package dev.assetmanagerd.call;
 
 import com.google.rpc.Code;
 import dev.assetmanagerd.access.Overload;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
@@ -28,7 +29,7 @@ public final class RegistryErrors implements ApiErrors.Translator {
 
   private static StatusRuntimeException ofRegistry(RegistryException failure) {
     if (failure instanceof RegistryBusyException) {
-      return ApiErrors.resourceExhausted(failure.getMessage() + "; nothing was changed");
+      return ErrorReason.OVERLOADED.error(failure.getMessage() + "; nothing was changed");
     }
     if (failure instanceof RegistryClosedException) {
       return ApiErrors.outcomeUnknown(

@@ -96,7 +96,7 @@ final class Reconciliation {
   }
 
   static StatusRuntimeException damaged(String what) {
-    return ApiErrors.dataLoss(
+    return ErrorReason.RECOVERY_RECORD_DAMAGED.error(
         what
             + " is damaged in the store; restore that file, or continue without it with \"vm recover --skip-damaged\"");
   }

@@ -13,6 +13,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.lease.v1.GetLeaseRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.telemetry.Meters;
@@ -144,7 +145,7 @@ public final class LeaseQueue implements AutoCloseable {
   synchronized void add(PendingLease lease, boolean sent) {
     String id = lease.getLeaseId();
     if (pending.size() >= MAX_PENDING && !has(id)) {
-      throw ApiErrors.resourceExhausted(
+      throw ErrorReason.OVERLOADED.error(
           "the cluster does not answer, and "
               + MAX_PENDING
               + " lease calls are already queued on this host");
@@ -266,7 +267,7 @@ public final class LeaseQueue implements AutoCloseable {
     String id = sendAcquire(lease, lease.getAcquire().getAssetId(), lease.getLeaseId());
     if (!id.equals(lease.getLeaseId())) {
       sendRelease(id, lease); // nobody knows this id
-      throw ApiErrors.failedPrecondition(
+      throw ErrorReason.UPGRADE_NEEDED.error(
           "the node runs an older program, which ignores this agent's lease ids; upgrade the cluster");
     }
   }

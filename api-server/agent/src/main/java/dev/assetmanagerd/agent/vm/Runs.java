@@ -125,6 +125,13 @@ record Runs(Ownership ownership, AnsweredCalls calls, String bootId) {
   /** Says why a claim is not the run that a caller has named. Both preconditions may be empty. */
   static Optional<StatusRuntimeException> mismatch(Claim claim, String directory, String token) {
     String owner = claim.getDirectory().getPath();
+    // The token comes first, because the remedy for NOT_OWNER would stop the current run's guest.
+    if (!OwnershipTokens.permits(token, claim.getId(), claim.getRun())) {
+      String why =
+          "the ownership_token %s is not that of its current run in \"%s\""
+              .formatted(ApiErrors.quoted(token), owner);
+      return Optional.of(ErrorReason.STALE_TOKEN.addTo(OwnerErrors.notOwner(claim.getName(), why)));
+    }
     if (!directory.isEmpty()
         && !Path.of(Fields.text("directory", directory, Fields.MAX_LOCATION_CHARS))
             .equals(Path.of(owner))) {
@@ -134,12 +141,6 @@ record Runs(Ownership ownership, AnsweredCalls calls, String bootId) {
               "its owner is the directory \"" + owner + '"',
               OwnerErrors.ownerOf(claim)));
     }
-    if (OwnershipTokens.permits(token, claim.getId(), claim.getRun())) {
-      return Optional.empty();
-    }
-    String why =
-        "the ownership_token %s is not that of its current run in \"%s\""
-            .formatted(ApiErrors.quoted(token), owner);
-    return Optional.of(ErrorReason.STALE_TOKEN.addTo(OwnerErrors.notOwner(claim.getName(), why)));
+    return Optional.empty();
   }
 }

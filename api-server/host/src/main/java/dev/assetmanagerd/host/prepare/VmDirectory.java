@@ -33,7 +33,7 @@ public final class VmDirectory {
     this.path = targetPath(target);
     checkTarget(placement, path);
     if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
-      throw ApiErrors.permissionDenied(
+      throw ErrorReason.DIRECTORY_FORBIDDEN.error(
           "target_path: is a directory of this node's host, and the caller is on another; ask the"
               + " agent (port 8093) or node on the caller's own host. If a proxy sent the call here, that node may be down:"
               + " check \"systemctl status assetmanagerd\" there, and repeat the call when it is ready");
@@ -84,7 +84,7 @@ public final class VmDirectory {
       placement.checkTarget(target);
     } catch (PlacementException e) {
       if (e.reason() == PlacementException.Reason.OUTSIDE_ROOTS) {
-        throw ApiErrors.permissionDenied(
+        throw ErrorReason.DIRECTORY_FORBIDDEN.error(
             "target_path: "
                 + e.getMessage()
                 + "; those are the PREPARE_ROOTS of the node or agent that got the call. Choose a directory below one of them, or call the agent that manages this directory (usually on port 8093)");
@@ -120,7 +120,8 @@ public final class VmDirectory {
     String message = field + ": " + failure.getMessage();
     return switch (failure.reason()) {
       case INVALID_NAME -> ApiErrors.invalid(field, String.valueOf(failure.getMessage()));
-      case OUTSIDE_ROOTS, PERMISSION -> ApiErrors.permissionDenied(message);
+      case OUTSIDE_ROOTS -> ErrorReason.DIRECTORY_FORBIDDEN.error(message);
+      case PERMISSION -> ErrorReason.DIRECTORY_UNUSABLE.addTo(ApiErrors.permissionDenied(message));
       case OWNER_REFUSED ->
           ErrorReason.HOST_MISCONFIGURED.error(
               PrepareHeaders.OWNER_NAME + ", PREPARE_OWNER: " + failure.getMessage());
@@ -129,7 +130,8 @@ public final class VmDirectory {
           ErrorReason.SNAPSHOT_INCONSISTENT.error(message, Map.of("file", failure.fileName()));
       case INEXACT_HOLES ->
           ErrorReason.DIFF_UNUSABLE.error(message, Map.of("file", failure.fileName()));
-      case SOURCE_MISSING, SOURCE_CHANGED -> ApiErrors.dataLoss(message);
+      case SOURCE_MISSING, SOURCE_CHANGED ->
+          ErrorReason.ASSET_UNUSABLE.addTo(ApiErrors.dataLoss(message));
       case NO_SPACE -> ErrorReason.HOST_FULL.error(message);
       case IO -> ApiErrors.unavailable(message);
     };
