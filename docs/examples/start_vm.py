@@ -6,9 +6,6 @@ usage: start_vm.py AGENT_URL NAME CHANNEL DIRECTORY COMMAND...
 A new VM is made of the set that CHANNEL points to.
 COMMAND stands for your monitor. It runs in DIRECTORY, gets "boot" or "resume" as its last argument, and leaves the
 files memory.new and state. If it fails, DIRECTORY stays the VM's owner, because its disks are not saved.
-
-For your scheduler, the exit code is 3 if the VM has another owner, whose host is printed, and 4 if this host cannot
-run it, in which case the unmet requirements are printed.
 """
 
 import http.client
@@ -72,11 +69,9 @@ def run(agent, name, channel, directory, *command):
         prepared = call(agent, "PrepareVm", {"name": name, "targetPath": directory})
     except CallError as error:
         if error.reason == "VM_OWNED":
-            print(error.values["owner_host"])
-            sys.exit(3)
+            sys.exit(f"{error}\nrun it on host {error.values['owner_host']}")
         if error.reason == "HOST_UNFIT":
-            print(error.values["unmet"])
-            sys.exit(4)
+            sys.exit(f"{error}\nchoose a host with another {error.values['unmet']}")
         raise
     this_run = {"name": name, "ownershipToken": prepared["ownershipToken"]}
     subprocess.run([*command, prepared["action"]], cwd=directory, check=True)

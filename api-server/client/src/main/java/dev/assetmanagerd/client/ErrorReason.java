@@ -62,7 +62,11 @@ public enum ErrorReason {
       "Read it again, then retry."),
   CHECKPOINT_NOT_FOUND(
       Code.NOT_FOUND, "The VM has no such checkpoint or save.", "Choose one from `GetVm`."),
-  CHECKPOINT_AMBIGUOUS(Code.INVALID_ARGUMENT, "Several checkpoints have this name.", "Remove one by its id.", "save_id"),
+  CHECKPOINT_AMBIGUOUS(
+      Code.INVALID_ARGUMENT,
+      "Several checkpoints have this name.",
+      "Remove one by its id.",
+      "save_id"),
   TOO_MANY_CHECKPOINTS(
       Code.INVALID_ARGUMENT, "The VM keeps as many saves as it may.", "Remove checkpoints."),
   SAVE_PENDING(
@@ -118,7 +122,10 @@ public enum ErrorReason {
       Code.FAILED_PRECONDITION,
       "The directory was replaced, is not writable, or holds no prepared set.",
       "Prepare in another directory."),
-  DIRECTORY_FORBIDDEN(Code.PERMISSION_DENIED, "The directory is outside `PREPARE_ROOTS`, or on another host.", "Correct the path or the endpoint."),
+  DIRECTORY_FORBIDDEN(
+      Code.PERMISSION_DENIED,
+      "The directory is outside `PREPARE_ROOTS`, or on another host.",
+      "Correct the path or the endpoint."),
   FILE_NOT_FOUND(
       Code.NOT_FOUND,
       "A file or directory does not exist.",
@@ -160,7 +167,10 @@ public enum ErrorReason {
       "Run `doctor` there."),
   OVERLOADED(Code.RESOURCE_EXHAUSTED, "Too many calls are waiting.", "Retry."),
   STORE_FULL(Code.RESOURCE_EXHAUSTED, "The blob store is full.", "Free space."),
-  RECOVERY_RECORD_DAMAGED(Code.DATA_LOSS, "A recovery record is unreadable.", "Restore it, or run `vm recover --skip-damaged`."),
+  RECOVERY_RECORD_DAMAGED(
+      Code.DATA_LOSS,
+      "A recovery record is unreadable.",
+      "Restore it, or run `vm recover --skip-damaged`."),
   STORE_NOT_OWNED(
       Code.FAILED_PRECONDITION,
       "The cluster is recovering, or another cluster owns its store.",
