@@ -1,25 +1,25 @@
-# Alerts of assetmanagerd. README.md, beside this file, says how nodes have to be scraped for them.
+# Alert rules for assetmanagerd. README.md describes the scrape configuration that they need.
 #
-# All that is about a cluster is aggregated by (cluster, job): several clusters may be in one Prometheus, and an
-# alert goes on when another node begins to lead. Ranges and limits suit the defaults of the configuration; where
-# one depends on an option, a remark names it.
+# Cluster-wide alerts are aggregated by (cluster, job), so that one Prometheus can monitor several clusters and an
+# alert keeps firing after a leader change. Thresholds suit the default configuration. Where one depends on an
+# option, a comment names it.
 groups:
   - name: assetmanagerd-recorded
     rules:
-      # Nothing while nothing is written: the quantile then stays what it last was.
+      # Absent while there are no writes, because the quantile would keep its last value.
       - record: instance:assetmanager_raft_log_sync_duration_seconds:p99
         expr: |
           max by (cluster, job, instance) (assetmanager_raft_log_sync_duration_seconds{quantile="0.99"})
             and on (cluster, job, instance) rate(assetmanager_raft_log_sync_duration_seconds_count[5m]) > 0
-      # Without ListMembers: nodes that look for each other call it all the time, and nobody else minds.
-      # Without Report and Ping: hundreds of agents call them all the time, which would hide the errors of other calls.
+      # Excludes ListMembers, which nodes call repeatedly while they look for each other.
+      # Excludes Report and Ping, which agents call so often that they would hide the errors of other calls.
       - record: job:assetmanager_rpc_errors:rate5m
         expr: |
           sum by (cluster, job) (
             rate(assetmanager_rpc_duration_seconds_count{code=~"internal|unknown|data_loss|unavailable", method!~"ListMembers|Report|Ping"}[5m]))
       - record: job:assetmanager_rpc_calls:rate5m
         expr: sum by (cluster, job) (rate(assetmanager_rpc_duration_seconds_count{method!~"Report|Ping"}[5m]))
-      # Calls that are done when the log has their command.
+      # Calls that only write to the Raft log.
       - record: job:assetmanager_rpc_writes:rate5m
         expr: |
           sum by (cluster, job) (
@@ -31,15 +31,15 @@ groups:
 
   - name: assetmanagerd-cluster
     rules:
-      # A node that is down exports nothing: whatever it is that should be seen, its absence is seen here alone.
+      # The other alerts cannot fire without targets.
       - alert: NotScraped
         expr: absent(up{job=~"assetmanagerd.*", job!~"assetmanagerd-agent.*"})
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: Prometheus scrapes no node of assetmanagerd
-          description: There is no target of a job named assetmanagerd…; no other alert of assetmanagerd can fire.
+          summary: Prometheus is not scraping any assetmanagerd node
+          description: No target has a job name that starts with assetmanagerd, apart from agents. Alerts about nodes cannot fire.
           runbook_url: docs/runbooks/NotScraped.md
 
       - alert: NoLeader
@@ -49,10 +49,10 @@ groups:
           severity: critical
         annotations:
           summary: '{{ or $labels.cluster $labels.job }} has no leader'
-          description: No node has known a leader for a minute. Nothing can be written, leased or prepared.
+          description: The cluster has had no leader for a minute. Nodes cannot serve writes, leases or prepares.
           runbook_url: docs/runbooks/NoLeader.md
 
-      # Members are counted by what they say of themselves, for listeners are targets too and have no vote.
+      # Counts members by their reported role, because listeners are scraped too but do not vote.
       - alert: InsufficientMembers
         expr: |
           sum by (cluster, job) (assetmanager_raft_role{role!="listener"})
@@ -64,11 +64,11 @@ groups:
           severity: critical
         annotations:
           summary: '{{ or $labels.cluster $labels.job }} has lost its majority'
-          description: 'Voting members that answer: {{ $value }}, which is no majority. Nothing can be written.'
+          description: 'Reachable voters: {{ $value }}. Writes fail until a majority is back.'
           runbook_url: docs/runbooks/InsufficientMembers.md
 
-      # The leader's word first: it also knows of members that Prometheus does not scrape, or reaches when they cannot reach each other.
-      # The average is for a node that ends soon after each start, and answers in between.
+      # Prefers the leader's view, which also covers unscraped members and network partitions.
+      # The average catches a node in a crash loop.
       - alert: MembersDown
         expr: |
           max by (cluster, job) (assetmanager_raft_members - assetmanager_raft_members_reachable) > 0
@@ -80,11 +80,11 @@ groups:
           severity: warning
         annotations:
           summary: Members of {{ or $labels.cluster $labels.job }} are down
-          description: 'Nodes that have not answered for 5 minutes: {{ $value }}. The cluster bears fewer further failures.'
+          description: 'Nodes unreachable for 5 minutes: {{ $value }}. The cluster can tolerate fewer additional failures.'
           runbook_url: docs/runbooks/MembersDown.md
 
-      # Rounded: increase() makes a little more than 3 of three changes.
-      # Each restart of a node excuses one change, but only two of each node do: a leader that keeps crashing is no plan.
+      # Rounded, because increase() extrapolates.
+      # Each restart allows one more change, but at most two per node, so that a crashing leader still fires the alert.
       - alert: LeaderFlapping
         expr: |
           max by (cluster, job) (round(increase(assetmanager_raft_leader_changes_total[15m])))
@@ -95,8 +95,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The leader of {{ or $labels.cluster $labels.job }} changes again and again
-          description: There were {{ $value }} changes in 15 minutes. Writes wait, or fail, during each.
+          summary: The leader of {{ or $labels.cluster $labels.job }} is changing frequently
+          description: The leader changed {{ $value }} times in 15 minutes. Writes are delayed or fail during each election.
           runbook_url: docs/runbooks/LeaderFlapping.md
 
       - alert: ApplyLagHigh
@@ -105,11 +105,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} does not keep up with the log'
-          description: It has {{ $value }} committed entries yet to apply. Reads there wait, or are old.
+          summary: '{{ $labels.instance }} is falling behind in applying the Raft log'
+          description: The node has not yet applied {{ $value }} committed entries. Its reads are delayed or stale.
           runbook_url: docs/runbooks/ApplyLagHigh.md
 
-      # Where a process is down, its lag is MembersDown's.
+      # MembersDown covers the lag of a node that is down.
       - alert: SnapshotInstallStuck
         expr: |
           (
@@ -122,12 +122,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.follower }} runs, and does not catch up with {{ or $labels.cluster $labels.job }}'
-          description: It is {{ $value }} entries behind, and has not come closer for 15 minutes.
+          summary: '{{ $labels.follower }} is running but not catching up with {{ or $labels.cluster $labels.job }}'
+          description: The node is {{ $value }} entries behind and has not reduced the lag in 15 minutes.
           runbook_url: docs/runbooks/SnapshotInstallStuck.md
 
-      # In entries, not in hours: a cluster in which little is written rightly has old Raft snapshots.
-      # Five times SNAPSHOT_THRESHOLD. A node that never took one has no index of it.
+      # Measured in entries, because old Raft snapshots are normal in a cluster with few writes.
+      # Five times SNAPSHOT_THRESHOLD. The snapshot index is absent until a node takes its first one.
       - alert: SnapshotTooOld
         expr: |
           assetmanager_raft_applied_index
@@ -136,8 +136,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} takes no Raft snapshots'
-          description: It has applied {{ $value }} entries since its last one. Its log grows, and its next start takes long.
+          summary: '{{ $labels.instance }} is not taking Raft snapshots'
+          description: The node has applied {{ $value }} entries since its last Raft snapshot. Its log is growing, and its next start will be slow.
           runbook_url: docs/runbooks/SnapshotTooOld.md
 
       - alert: FsyncSlow
@@ -147,7 +147,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} is slow
-          description: 1 % of the log's fsyncs take longer than {{ $value | humanizeDuration }}. All writes wait for a majority of them.
+          description: 1% of Raft log fsyncs take longer than {{ $value | humanizeDuration }}. Every write waits for an fsync on a majority of nodes.
           runbook_url: docs/runbooks/FsyncSlow.md
 
       - alert: FsyncSlow
@@ -157,11 +157,11 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} is very slow
-          description: 1 % of the log's fsyncs take longer than {{ $value | humanizeDuration }}. Members may take the leader for dead.
+          description: 1% of Raft log fsyncs take longer than {{ $value | humanizeDuration }}. This can cause leader elections.
           runbook_url: docs/runbooks/FsyncSlow.md
 
-      # The counter and not the gauge: a former leader's gauge stays as it was. Three times REPLICA_CHECK_INTERVAL.
-      # Where the leader itself differed, it has ended before anybody scraped its counter: then what it set aside tells.
+      # Uses the counter, because a former leader's gauge is stale. Three times REPLICA_CHECK_INTERVAL.
+      # A leader that differs exits before it is scraped, so the last clause looks for its quarantined data.
       - alert: StateHashMismatch
         expr: |
           sum by (cluster, job) (
@@ -175,10 +175,10 @@ groups:
           severity: critical
         annotations:
           summary: Replicas of {{ or $labels.cluster $labels.job }} differ
-          description: The check of the replicas has found registries that are not the same, within the last day.
+          description: A replica check in the last day found that the registry differs between nodes.
           runbook_url: docs/runbooks/StateHashMismatch.md
 
-      # A quarter of a second: the value is up to 2 s too high.
+      # The threshold is 0.25 s, but the metric can be up to 2 s too high.
       - alert: ClockSkewHigh
         expr: assetmanager_clock_skew_seconds > 2.25 or assetmanager_clock_skew_seconds < -0.25
         for: 5m
@@ -186,7 +186,7 @@ groups:
           severity: warning
         annotations:
           summary: The clocks of {{ $labels.instance }} and its leader differ
-          description: This one is ahead by about {{ $value | humanizeDuration }}. Certificates, signatures for S3 and times in logs suffer; leases do not.
+          description: The node is ahead by about {{ $value | humanizeDuration }}. This affects certificates, S3 request signatures and log timestamps, but not leases.
           runbook_url: docs/runbooks/ClockSkewHigh.md
 
       - alert: DiskSpaceLow
@@ -199,7 +199,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} for {{ $labels.volume }} will be full within a day
-          description: '{{ $value | humanizePercentage }} of it are free, and it fills as fast as in the last 6 hours.'
+          description: '{{ $value | humanizePercentage }} of the disk is free. The forecast is based on the last 6 hours.'
           runbook_url: docs/runbooks/DiskSpaceLow.md
 
       - alert: DiskSpaceLow
@@ -209,7 +209,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} for {{ $labels.volume }} is almost full
-          description: '{{ $value | humanizePercentage }} of it are free.'
+          description: Only {{ $value | humanizePercentage }} of the disk is free.
           runbook_url: docs/runbooks/DiskSpaceLow.md
 
       - alert: DiskSpaceLow
@@ -220,10 +220,10 @@ groups:
           resource: inodes
         annotations:
           summary: The disk of {{ $labels.instance }} for {{ $labels.volume }} has almost no inodes left
-          description: '{{ $value | humanizePercentage }} of them are free. Without inodes no file can be created, however much space is free.'
+          description: Only {{ $value | humanizePercentage }} of the inodes are free. When they run out, no file can be created, even if there is free space.
           runbook_url: docs/runbooks/DiskSpaceLow.md
 
-      # A quarter of its life, as certificates of a SPIFFE agent live for an hour; 14 days at most.
+      # A quarter of the lifetime, because SPIFFE certificates last only an hour; at most 14 days.
       - alert: CertificateExpiresSoon
         expr: |
           assetmanager_tls_certificate_expiry_timestamp_seconds - time()
@@ -233,10 +233,10 @@ groups:
           severity: warning
         annotations:
           summary: The certificate of {{ $labels.instance }} expires soon
-          description: It has {{ $value | humanizeDuration }} left and should have been renewed. No new connection to this node works after that.
+          description: The certificate expires in {{ $value | humanizeDuration }} and is overdue for renewal. New connections will fail once it has expired.
           runbook_url: docs/runbooks/CertificateExpiresSoon.md
 
-      # Replacing an authority takes longer.
+      # Warns earlier for a certificate authority, which takes longer to replace.
       - alert: CredentialExpiresSoon
         expr: |
           min by (cluster, kind, name) (
@@ -249,12 +249,12 @@ groups:
           severity: warning
         annotations:
           summary: The {{ $labels.kind }} credential {{ $labels.name }} expires soon
-          description: Calls that depend on it will be rejected.
+          description: Calls that depend on this credential will be rejected once it has expired.
           runbook_url: docs/runbooks/CredentialExpiresSoon.md
 
   - name: assetmanagerd-api
     rules:
-      # A few errors in a quiet hour are not worth a call at night: more than one in 20 s as well.
+      # Also requires more than one error in 20 s, so that a few errors in a quiet hour page nobody.
       - alert: ApiErrorsHigh
         expr: |
           job:assetmanager_rpc_errors:rate5m / job:assetmanager_rpc_calls:rate5m > 0.05
@@ -264,12 +264,12 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Calls to {{ or $labels.cluster $labels.job }} fail
-          description: '{{ $value | humanizePercentage }} of the calls end with an error that is the cluster''s and not the caller''s.'
+          summary: Calls to {{ or $labels.cluster $labels.job }} are failing
+          description: '{{ $value | humanizePercentage }} of calls are failing with a server error.'
           runbook_url: docs/runbooks/ApiErrorsHigh.md
 
-      # A log that takes no entries while a leader is known. Of calls that do nothing but write: others may wait for bytes or
-      # builds. A quarter, for some callers give little time.
+      # Detects a stalled log despite a known leader. Ignores calls that may wait for transfers or builds.
+      # The threshold is high because some callers use short deadlines.
       - alert: WritesTimingOut
         expr: |
           job:assetmanager_rpc_writes_timed_out:rate5m / job:assetmanager_rpc_writes:rate5m > 0.25
@@ -279,8 +279,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Writes to {{ or $labels.cluster $labels.job }} take too long
-          description: '{{ $value | humanizePercentage }} of the calls that only write were not done by their deadline.'
+          summary: Writes to {{ or $labels.cluster $labels.job }} are timing out
+          description: '{{ $value | humanizePercentage }} of write calls exceeded their deadline.'
           runbook_url: docs/runbooks/WritesTimingOut.md
 
       - alert: PrepareFallbackToCopy
@@ -291,8 +291,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: '{{ $labels.instance }} copies files into VM directories'
-          description: '{{ $value | humanizePercentage }} of the files of the last hour were copied byte by byte instead of linked or shared.'
+          summary: '{{ $labels.instance }} is copying files into VM directories'
+          description: '{{ $value | humanizePercentage }} of the files prepared in the last hour were copied instead of hard-linked or reflinked.'
           runbook_url: docs/runbooks/PrepareFallbackToCopy.md
 
       # One and a half times BUILDERD_TIMEOUT, after which a build counts as failed.
@@ -302,19 +302,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A build of {{ or $labels.cluster $labels.job }} does not end
-          description: It has been running for {{ $value | humanizeDuration }}. Queries for its image wait or fail.
+          summary: A build in {{ or $labels.cluster $labels.job }} is stuck
+          description: The build has been running for {{ $value | humanizeDuration }}. Queries for its image are waiting or failing.
           runbook_url: docs/runbooks/BuildStuck.md
 
-      # They end by themselves UPLOAD_TTL after their last byte.
+      # Uploads expire UPLOAD_TTL after their last byte.
       - alert: UploadSessionsLeaking
         expr: max by (cluster, job) (min_over_time(assetmanager_uploads_open[6h])) > 100
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: Uploads to {{ or $labels.cluster $labels.job }} are begun and not ended
-          description: There were never fewer than {{ $value }} open uploads in the last 6 hours. Each holds room in the store and in quotas.
+          summary: Unfinished uploads are accumulating in {{ or $labels.cluster $labels.job }}
+          description: At least {{ $value }} uploads have been open throughout the last 6 hours. Each uses space in the store and counts against quotas.
           runbook_url: docs/runbooks/UploadSessionsLeaking.md
 
   - name: assetmanagerd-storage
@@ -327,8 +327,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The blob store fails {{ $labels.instance }}
-          description: '{{ $value | humanizePercentage }} of the operations in the store {{ $labels.backend }} fail.'
+          summary: Blob store operations are failing on {{ $labels.instance }}
+          description: '{{ $value | humanizePercentage }} of operations on the {{ $labels.backend }} store are failing.'
           runbook_url: docs/runbooks/BlobStoreErrors.md
 
       - alert: BlobStoreHanging
@@ -337,11 +337,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The directory of blobs does not answer {{ $labels.instance }}
-          description: 'Calls into it that have taken longer than they may: {{ $value }}. The node is not ready.'
+          summary: The blob directory is not responding on {{ $labels.instance }}
+          description: 'File system calls that have exceeded their timeout: {{ $value }}. The node is not ready.'
           runbook_url: docs/runbooks/BlobStoreHanging.md
 
-      # By the registry, where a sweep or a scrub has written it down: what the leader that found it remembers goes with it.
+      # Uses the status that a sweep or scrub has recorded in the registry, because it survives a leader change.
       - alert: BlobMissing
         expr: |
           max by (cluster, job) (
@@ -350,8 +350,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Assets of {{ or $labels.cluster $labels.job }} have lost their bytes
-          description: 'Registered assets whose blobs are missing or wrong in the store: {{ $value }}. They cannot be leased or prepared.'
+          summary: Assets in {{ or $labels.cluster $labels.job }} have missing or damaged blobs
+          description: 'Assets whose blobs are missing or damaged in the store: {{ $value }}. They cannot be leased or prepared.'
           runbook_url: docs/runbooks/BlobMissing.md
 
       - alert: BlobUnrepaired
@@ -363,8 +363,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Blobs of {{ or $labels.cluster $labels.job }} are damaged and could not be made again
-          description: 'Blobs in the store that have wrong bytes or cannot be read: {{ $value }}.'
+          summary: Damaged blobs in {{ or $labels.cluster $labels.job }} could not be repaired
+          description: 'Blobs in the store that are damaged or unreadable: {{ $value }}.'
           runbook_url: docs/runbooks/BlobUnrepaired.md
 
       - alert: ScrubStopped
@@ -372,18 +372,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} may read wrongly'
-          description: Scrubbing the {{ $labels.place }} found so many wrong blobs that it suspects this machine and has stopped, within the last day.
+          summary: '{{ $labels.instance }} may be corrupting the data that it reads'
+          description: A scrub of the {{ $labels.place }} stopped in the last day. It found so many checksum errors that this machine is the likely cause.
           runbook_url: docs/runbooks/ScrubStopped.md
 
-      # GC_SWEEP_INTERVAL and an hour.
+      # GC_SWEEP_INTERVAL plus one hour.
       - alert: SweepRefused
         expr: sum by (cluster, job) (increase(assetmanager_sweeps_refused_total[25h])) > 0
         labels:
           severity: critical
         annotations:
-          summary: Store and registry of {{ or $labels.cluster $labels.job }} do not belong together
-          description: A sweep found so much missing on one side that it left the store alone, within the last 25 hours.
+          summary: The store of {{ or $labels.cluster $labels.job }} does not match its registry
+          description: A sweep in the last 25 hours found too many differences between the store and the registry, so it left the store unchanged.
           runbook_url: docs/runbooks/SweepRefused.md
 
       - alert: OrphanBlobsGrowing
@@ -392,8 +392,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The store of {{ or $labels.cluster $labels.job }} fills with blobs that nobody registers
-          description: Sweeps have found {{ $value | printf "%.0f" }} blobs without a record in 2 days.
+          summary: Unregistered blobs are accumulating in the store of {{ or $labels.cluster $labels.job }}
+          description: Sweeps have found {{ $value | printf "%.0f" }} unregistered blobs in the last 2 days.
           runbook_url: docs/runbooks/OrphanBlobsGrowing.md
 
       - alert: GCNotRunning
@@ -404,8 +404,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ or $labels.cluster $labels.job }} collects no garbage'
-          description: The last collection was {{ $value | humanizeDuration }} ago. Expired leases stay, and the store fills.
+          summary: Garbage collection is not running in {{ or $labels.cluster $labels.job }}
+          description: The last collection was {{ $value | humanizeDuration }} ago. Unused assets are not being deleted, so the store keeps growing.
           runbook_url: docs/runbooks/GCNotRunning.md
 
       - alert: BlobDeletionsFailing
@@ -415,7 +415,7 @@ groups:
           severity: warning
         annotations:
           summary: Blobs of {{ or $labels.cluster $labels.job }} cannot be deleted
-          description: Attempts have been failing for an hour. The assets stay in deletion, and their room is not given back.
+          description: Deletions have been failing for an hour. The affected assets still use space in the store.
           runbook_url: docs/runbooks/BlobDeletionsFailing.md
 
       # A purge by hand may leave a large backlog, which is fine as long as it shrinks.
@@ -428,13 +428,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ or $labels.cluster $labels.job }} does not keep up with its deletions'
-          description: '{{ $value | humanize }} blobs and snapshots wait to be deleted, and that has not shrunk for half an hour.'
+          summary: '{{ or $labels.cluster $labels.job }} has a growing backlog of deletions'
+          description: '{{ $value | humanize }} blobs and saves are waiting to be deleted, and the backlog has not shrunk in 30 minutes.'
           runbook_url: docs/runbooks/DeletionBacklogGrowing.md
 
   - name: assetmanagerd-backup
     rules:
-      # Twice BACKUP_INTERVAL. 0 is a cluster that never had one: BackupNeverMade's.
+      # Twice BACKUP_INTERVAL. BackupNeverMade covers the value 0.
       - alert: BackupTooOld
         expr: time() - max by (cluster, job) (assetmanager_backup_last_success_timestamp_seconds > 0) > 2 * 24 * 3600
         for: 15m
@@ -442,10 +442,10 @@ groups:
           severity: warning
         annotations:
           summary: '{{ or $labels.cluster $labels.job }} has no recent backup'
-          description: The last good one is {{ $value | humanizeDuration }} old. What was written since is lost with a majority of the nodes.
+          description: The last successful backup is {{ $value | humanizeDuration }} old. Later changes are at risk if a majority of the nodes is lost.
           runbook_url: docs/runbooks/BackupTooOld.md
 
-      # Where none are attempted, none fail: without BACKUP_LOCATION, with an interval of 0s, at an old format level.
+      # BackupFailing cannot fire if no backup is attempted, for example with an interval of 0s or at an old format level.
       - alert: BackupNeverMade
         expr: max by (cluster, job) (assetmanager_backup_last_success_timestamp_seconds) == 0
         for: 2d
@@ -453,7 +453,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ or $labels.cluster $labels.job }} has never had a backup'
-          description: In two days the cluster has made none in a place of its own. All that is registered is lost with a majority of the nodes.
+          description: The cluster has run for two days without a successful backup. The registry is at risk if a majority of the nodes is lost.
           runbook_url: docs/runbooks/BackupNeverMade.md
 
       # Each backup is read back and opened as a restore would; one that cannot be restored counts here.
@@ -463,8 +463,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Backups of {{ or $labels.cluster $labels.job }} fail
-          description: For an hour, backups could not be made, or were not good when they were read back.
+          summary: Backups of {{ or $labels.cluster $labels.job }} are failing
+          description: For the last hour, backups could not be written or have failed verification.
           runbook_url: docs/runbooks/BackupFailing.md
 
       - alert: BackupFileMissing
@@ -475,14 +475,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Files of backups of {{ or $labels.cluster $labels.job }} are gone
-          description: 'Backups that the cluster keeps and whose files it does not find: {{ $value }}.'
+          summary: Backup files of {{ or $labels.cluster $labels.job }} are missing
+          description: 'Retained backups whose files cannot be found: {{ $value }}.'
           runbook_url: docs/runbooks/BackupFileMissing.md
 
   # The alerts for disks, certificates, calls and copies above apply to agents, too.
   - name: assetmanagerd-agents
     rules:
-      # As in MembersDown, the average is for an agent that ends soon after each start.
+      # The average catches an agent in a crash loop.
       - alert: AgentDown
         expr: |
           up{job=~"assetmanagerd-agent.*"} == 0 or avg_over_time(up{job=~"assetmanagerd-agent.*"}[10m]) < 0.5
@@ -491,7 +491,7 @@ groups:
           severity: critical
         annotations:
           summary: The agent at {{ $labels.instance }} is down
-          description: Prometheus has not reached it for 5 minutes. No VM starts on a host without its agent.
+          description: The agent has been unreachable for 5 minutes. VMs cannot start on its host while it is down.
           runbook_url: docs/runbooks/AgentDown.md
 
       - alert: AgentDisconnected
@@ -501,7 +501,7 @@ groups:
           severity: warning
         annotations:
           summary: The agent at {{ $labels.instance }} is not connected to its cluster
-          description: For 5 minutes, no node with a leader has answered and accepted it. It learns of no new image, rollback or deletion.
+          description: The agent has been disconnected for 5 minutes. It is not receiving new images, rollbacks or deletions.
           runbook_url: docs/runbooks/AgentDisconnected.md
 
       # A single failure stays in the window for only 30 minutes.
@@ -512,7 +512,7 @@ groups:
           severity: warning
         annotations:
           summary: The agent at {{ $labels.instance }} cannot use the bucket directly
-          description: Its saves and resumes go through the nodes, which is slower and loads them.
+          description: Saves and resumes on this host go through the nodes, which is slower and adds to their load.
           runbook_url: docs/runbooks/AgentBucketUnreachable.md
 
       # A quarter of OFFLINE_STARTS. With 0, this fires for every agent that is not connected.
@@ -525,8 +525,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The offline time of the agent at {{ $labels.instance }} runs out
-          description: It has {{ $value | humanizeDuration }} left. After that, no VM starts on this host until the agent reaches the cluster.
+          summary: The agent at {{ $labels.instance }} will soon stop starting VMs offline
+          description: The OFFLINE_STARTS period ends in {{ $value | humanizeDuration }}. After that, no VM can start on this host until the agent reconnects.
           runbook_url: docs/runbooks/AgentOfflineTimeLow.md
 
       # Only info, because one slow election is enough for it.
@@ -535,8 +535,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The agent at {{ $labels.instance }} answers without its cluster
-          description: It did so within the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
+          summary: The agent at {{ $labels.instance }} is giving offline answers
+          description: The agent answered from local state in the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
           runbook_url: docs/runbooks/AgentAnswersOffline.md
 
       - alert: AgentSnapshotPending
@@ -545,11 +545,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Only the host of {{ $labels.instance }} has a snapshot
-          description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
+          summary: A save on {{ $labels.instance }} has not been uploaded
+          description: The save has been pending for over 10 minutes. It will be lost if the disk of this host fails.
           runbook_url: docs/runbooks/AgentSnapshotPending.md
 
-      # From the nodes, so it outlives the host.
+      # Reported by the nodes, so it keeps firing if the host is lost.
       - alert: VmOnlyOnItsHost
         expr: max by (cluster, host, vm) (assetmanager_vm_pending_age_seconds) > 900
         for: 1m
@@ -557,7 +557,7 @@ groups:
           severity: critical
         annotations:
           summary: Only {{ $labels.host }} has the last save of the VM {{ $labels.vm }}
-          description: That is its oldest pending save. It has waited for over 15 minutes, and no other host can resume the VM.
+          description: The oldest pending save on this host has waited over 15 minutes for its upload. No other host can resume the VM.
           runbook_url: docs/runbooks/VmOnlyOnItsHost.md
 
       - alert: StoreNotOwned
@@ -567,7 +567,7 @@ groups:
           severity: critical
         annotations:
           summary: The cluster does not own its store
-          description: It resumes no VM and deletes no blob, because the store may have newer VMs than its registry.
+          description: Resuming VMs and deleting blobs are blocked, because the store may contain newer VMs than the registry.
           runbook_url: docs/runbooks/StoreNotOwned.md
 
       - alert: AgentStateFileFailing
@@ -577,7 +577,7 @@ groups:
           severity: warning
         annotations:
           summary: The agent at {{ $labels.instance }} cannot use its state file
-          description: After a restart of the agent, no VM would start on this host without the cluster.
+          description: If the agent restarts, it will be unable to start VMs while the cluster is unreachable.
           runbook_url: docs/runbooks/AgentStateFileFailing.md
 
       - alert: AgentLacksImages
@@ -586,8 +586,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The agent at {{ $labels.instance }} lacks images that it should hold
-          description: VMs on this host wait for these images, and cannot get them without the cluster.
+          summary: The agent at {{ $labels.instance }} is missing images that it should have cached
+          description: VMs that need these images must wait for a download, and cannot start while the cluster is unreachable.
           runbook_url: docs/runbooks/AgentLacksImages.md
 
       - alert: AgentLeasesLost
@@ -595,6 +595,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The agent at {{ $labels.instance }} could not take leases that it had granted offline
-          description: VMs on this host run without a lease, so their images are not protected.
+          summary: The agent at {{ $labels.instance }} could not register leases that it granted offline
+          description: VMs on this host are running without a lease, so their images are not protected from deletion.
           runbook_url: docs/runbooks/AgentLeasesLost.md

@@ -23,7 +23,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: critical}
             exp_annotations:
               summary: The agent at h1 is down
-              description: Prometheus has not reached it for 5 minutes. No VM starts on a host without its agent.
+              description: The agent has been unreachable for 5 minutes. VMs cannot start on its host while it is down.
               runbook_url: docs/runbooks/AgentDown.md
 
   - name: agents that are down are no members
@@ -52,8 +52,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: Prometheus scrapes no node of assetmanagerd
-              description: There is no target of a job named assetmanagerd…; no other alert of assetmanagerd can fire.
+              summary: Prometheus is not scraping any assetmanagerd node
+              description: No target has a job name that starts with assetmanagerd, apart from agents. Alerts about nodes cannot fire.
               runbook_url: docs/runbooks/NotScraped.md
 
   - name: the reports of agents do not hide errors
@@ -69,8 +69,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: Calls to a fail
-              description: 100% of the calls end with an error that is the cluster's and not the caller's.
+              summary: Calls to a are failing
+              description: 100% of calls are failing with a server error.
               runbook_url: docs/runbooks/ApiErrorsHigh.md
 
   - name: AgentDisconnected  # h2 is back within the time
@@ -90,7 +90,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
             exp_annotations:
               summary: The agent at h1 is not connected to its cluster
-              description: For 5 minutes, no node with a leader has answered and accepted it. It learns of no new image, rollback or deletion.
+              description: The agent has been disconnected for 5 minutes. It is not receiving new images, rollbacks or deletions.
               runbook_url: docs/runbooks/AgentDisconnected.md
 
   - name: AgentOfflineTimeLow  # h2 and h3 have OFFLINE_STARTS=0, and h3 is connected
@@ -123,13 +123,13 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: critical}
             exp_annotations:
-              summary: The offline time of the agent at h1 runs out
-              description: It has 10m 0s left. After that, no VM starts on this host until the agent reaches the cluster.
+              summary: The agent at h1 will soon stop starting VMs offline
+              description: The OFFLINE_STARTS period ends in 10m 0s. After that, no VM can start on this host until the agent reconnects.
               runbook_url: docs/runbooks/AgentOfflineTimeLow.md
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h2, severity: critical}
             exp_annotations:
-              summary: The offline time of the agent at h2 runs out
-              description: It has 0s left. After that, no VM starts on this host until the agent reaches the cluster.
+              summary: The agent at h2 will soon stop starting VMs offline
+              description: The OFFLINE_STARTS period ends in 0s. After that, no VM can start on this host until the agent reconnects.
               runbook_url: docs/runbooks/AgentOfflineTimeLow.md
 
   - name: AgentAnswersOffline  # h2 did so long ago
@@ -145,8 +145,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: info}
             exp_annotations:
-              summary: The agent at h1 answers without its cluster
-              description: It did so within the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
+              summary: The agent at h1 is giving offline answers
+              description: The agent answered from local state in the last 15 minutes. VMs may have started from an image that was rolled back or deleted.
               runbook_url: docs/runbooks/AgentAnswersOffline.md
       - eval_time: 25m
         alertname: AgentAnswersOffline
@@ -168,8 +168,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
             exp_annotations:
-              summary: Only the host of h1 has a snapshot
-              description: It has waited for its upload for over 10 minutes, and would be lost with the host's disk.
+              summary: A save on h1 has not been uploaded
+              description: The save has been pending for over 10 minutes. It will be lost if the disk of this host fails.
               runbook_url: docs/runbooks/AgentSnapshotPending.md
 
   - name: VmOnlyOnItsHost  # no agent is scraped
@@ -189,7 +189,7 @@ tests:
           - exp_labels: {cluster: a, host: h1, vm: web, severity: critical}
             exp_annotations:
               summary: Only h1 has the last save of the VM web
-              description: That is its oldest pending save. It has waited for over 15 minutes, and no other host can resume the VM.
+              description: The oldest pending save on this host has waited over 15 minutes for its upload. No other host can resume the VM.
               runbook_url: docs/runbooks/VmOnlyOnItsHost.md
 
   - name: StoreNotOwned
@@ -204,7 +204,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: The cluster does not own its store
-              description: It resumes no VM and deletes no blob, because the store may have newer VMs than its registry.
+              description: Resuming VMs and deleting blobs are blocked, because the store may contain newer VMs than the registry.
               runbook_url: docs/runbooks/StoreNotOwned.md
       - eval_time: 13m
         alertname: StoreNotOwned
@@ -227,7 +227,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
             exp_annotations:
               summary: The agent at h1 cannot use its state file
-              description: After a restart of the agent, no VM would start on this host without the cluster.
+              description: If the agent restarts, it will be unable to start VMs while the cluster is unreachable.
               runbook_url: docs/runbooks/AgentStateFileFailing.md
 
   - name: AgentLeasesLost
@@ -244,8 +244,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
             exp_annotations:
-              summary: The agent at h1 could not take leases that it had granted offline
-              description: VMs on this host run without a lease, so their images are not protected.
+              summary: The agent at h1 could not register leases that it granted offline
+              description: VMs on this host are running without a lease, so their images are not protected from deletion.
               runbook_url: docs/runbooks/AgentLeasesLost.md
 
   - name: AgentLacksImages
@@ -262,8 +262,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd-agent, instance: h1, severity: warning}
             exp_annotations:
-              summary: The agent at h1 lacks images that it should hold
-              description: VMs on this host wait for these images, and cannot get them without the cluster.
+              summary: The agent at h1 is missing images that it should have cached
+              description: VMs that need these images must wait for a download, and cannot start while the cluster is unreachable.
               runbook_url: docs/runbooks/AgentLacksImages.md
 
   - name: AgentBucketUnreachable  # h2 falls back once
@@ -283,5 +283,5 @@ tests:
           - exp_labels: {instance: h1, severity: warning}
             exp_annotations:
               summary: The agent at h1 cannot use the bucket directly
-              description: Its saves and resumes go through the nodes, which is slower and loads them.
+              description: Saves and resumes on this host go through the nodes, which is slower and adds to their load.
               runbook_url: docs/runbooks/AgentBucketUnreachable.md

@@ -34,8 +34,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: Calls to a fail
-              description: '10% of the calls end with an error that is the cluster''s and not the caller''s.'
+              summary: Calls to a are failing
+              description: 10% of calls are failing with a server error.
               runbook_url: docs/runbooks/ApiErrorsHigh.md
 
   - name: WritesTimingOut  # in b one caller in ten gives too little time; in c those that wait for a build do
@@ -64,8 +64,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: Writes to a take too long
-              description: '100% of the calls that only write were not done by their deadline.'
+              summary: Writes to a are timing out
+              description: 100% of write calls exceeded their deadline.
               runbook_url: docs/runbooks/WritesTimingOut.md
       - eval_time: 29m
         alertname: ApiErrorsHigh
@@ -93,8 +93,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: info}
             exp_annotations:
-              summary: a1 copies files into VM directories
-              description: '50% of the files of the last hour were copied byte by byte instead of linked or shared.'
+              summary: a1 is copying files into VM directories
+              description: 50% of the files prepared in the last hour were copied instead of hard-linked or reflinked.
               runbook_url: docs/runbooks/PrepareFallbackToCopy.md
 
   - name: BuildStuck  # all nodes of a say the same
@@ -115,8 +115,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: A build of a does not end
-              description: It has been running for 1h 0m 0s. Queries for its image wait or fail.
+              summary: A build in a is stuck
+              description: The build has been running for 1h 0m 0s. Queries for its image are waiting or failing.
               runbook_url: docs/runbooks/BuildStuck.md
 
   - name: UploadSessionsLeaking  # b has many at times
@@ -135,6 +135,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: Uploads to a are begun and not ended
-              description: There were never fewer than 210 open uploads in the last 6 hours. Each holds room in the store and in quotas.
+              summary: Unfinished uploads are accumulating in a
+              description: At least 210 uploads have been open throughout the last 6 hours. Each uses space in the store and counts against quotas.
               runbook_url: docs/runbooks/UploadSessionsLeaking.md

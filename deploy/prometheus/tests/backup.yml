@@ -27,7 +27,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: a has no recent backup
-              description: The last good one is 2d 1h 19m 0s old. What was written since is lost with a majority of the nodes.
+              description: The last successful backup is 2d 1h 19m 0s old. Later changes are at risk if a majority of the nodes is lost.
               runbook_url: docs/runbooks/BackupTooOld.md
 
   - name: BackupNeverMade  # b has its first one within the time; in c a node that has just joined knows of none yet
@@ -53,7 +53,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: a has never had a backup
-              description: In two days the cluster has made none in a place of its own. All that is registered is lost with a majority of the nodes.
+              description: The cluster has run for two days without a successful backup. The registry is at risk if a majority of the nodes is lost.
               runbook_url: docs/runbooks/BackupNeverMade.md
 
   - name: BackupFailing  # b failed once and made it then
@@ -72,8 +72,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: Backups of a fail
-              description: For an hour, backups could not be made, or were not good when they were read back.
+              summary: Backups of a are failing
+              description: For the last hour, backups could not be written or have failed verification.
               runbook_url: docs/runbooks/BackupFailing.md
 
   - name: BackupFileMissing  # b1 no longer leads
@@ -96,6 +96,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: Files of backups of a are gone
-              description: 'Backups that the cluster keeps and whose files it does not find: 1.'
+              summary: Backup files of a are missing
+              description: 'Retained backups whose files cannot be found: 1.'
               runbook_url: docs/runbooks/BackupFileMissing.md

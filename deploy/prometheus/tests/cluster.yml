@@ -20,8 +20,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: Prometheus scrapes no node of assetmanagerd
-              description: 'There is no target of a job named assetmanagerd…; no other alert of assetmanagerd can fire.'
+              summary: Prometheus is not scraping any assetmanagerd node
+              description: No target has a job name that starts with assetmanagerd, apart from agents. Alerts about nodes cannot fire.
               runbook_url: docs/runbooks/NotScraped.md
 
   - name: NotScraped  # a target that is down is a target
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: a has no leader
-              description: No node has known a leader for a minute. Nothing can be written, leased or prepared.
+              description: The cluster has had no leader for a minute. Nodes cannot serve writes, leases or prepares.
               runbook_url: docs/runbooks/NoLeader.md
 
   - name: InsufficientMembers  # in a one voter of three and a listener are left, in b two voters; of c nothing answers
@@ -93,12 +93,12 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: a has lost its majority
-              description: 'Voting members that answer: 1, which is no majority. Nothing can be written.'
+              description: 'Reachable voters: 1. Writes fail until a majority is back.'
               runbook_url: docs/runbooks/InsufficientMembers.md
           - exp_labels: {cluster: c, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: c has lost its majority
-              description: 'Voting members that answer: 0, which is no majority. Nothing can be written.'
+              description: 'Reachable voters: 0. Writes fail until a majority is back.'
               runbook_url: docs/runbooks/InsufficientMembers.md
 
   - name: MembersDown  # in a the leader changes meanwhile; followers do not tell who answers
@@ -136,7 +136,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: Members of a are down
-              description: 'Nodes that have not answered for 5 minutes: 1. The cluster bears fewer further failures.'
+              description: 'Nodes unreachable for 5 minutes: 1. The cluster can tolerate fewer additional failures.'
               runbook_url: docs/runbooks/MembersDown.md
 
   - name: MembersDown  # a listener, which the leader does not count
@@ -162,7 +162,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: Members of a are down
-              description: 'Nodes that have not answered for 5 minutes: 1. The cluster bears fewer further failures.'
+              description: 'Nodes unreachable for 5 minutes: 1. The cluster can tolerate fewer additional failures.'
               runbook_url: docs/runbooks/MembersDown.md
 
   - name: MembersDown  # in a one ends soon after each start; in b all are restarted, one after the other
@@ -186,7 +186,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: Members of a are down
-              description: 'Nodes that have not answered for 5 minutes: 1. The cluster bears fewer further failures.'
+              description: 'Nodes unreachable for 5 minutes: 1. The cluster can tolerate fewer additional failures.'
               runbook_url: docs/runbooks/MembersDown.md
 
   - name: LeaderFlapping  # in b three changes, and two restarts that set the counter back
@@ -205,8 +205,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: The leader of a changes again and again
-              description: There were 5 changes in 15 minutes. Writes wait, or fail, during each.
+              summary: The leader of a is changing frequently
+              description: The leader changed 5 times in 15 minutes. Writes are delayed or fail during each election.
               runbook_url: docs/runbooks/LeaderFlapping.md
 
   - name: LeaderFlapping and restarts  # in a, each node restarts as the leader, and then one is killed; in b, one keeps crashing
@@ -238,8 +238,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: b, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: The leader of b changes again and again
-              description: There were 7 changes in 15 minutes. Writes wait, or fail, during each.
+              summary: The leader of b is changing frequently
+              description: The leader changed 7 times in 15 minutes. Writes are delayed or fail during each election.
               runbook_url: docs/runbooks/LeaderFlapping.md
 
   - name: ApplyLagHigh  # b is behind for three minutes
@@ -262,8 +262,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a1 does not keep up with the log
-              description: It has 2000 committed entries yet to apply. Reads there wait, or are old.
+              summary: a1 is falling behind in applying the Raft log
+              description: The node has not yet applied 2000 committed entries. Its reads are delayed or stale.
               runbook_url: docs/runbooks/ApplyLagHigh.md
 
   - name: SnapshotInstallStuck  # b2 catches up; c2 is down
@@ -296,8 +296,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, follower: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a2 runs, and does not catch up with a
-              description: It is 200300 entries behind, and has not come closer for 15 minutes.
+              summary: a2 is running but not catching up with a
+              description: The node is 200300 entries behind and has not reduced the lag in 15 minutes.
               runbook_url: docs/runbooks/SnapshotInstallStuck.md
 
   - name: SnapshotTooOld  # a2 never took one
@@ -322,13 +322,13 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a1 takes no Raft snapshots
-              description: It has applied 600000 entries since its last one. Its log grows, and its next start takes long.
+              summary: a1 is not taking Raft snapshots
+              description: The node has applied 600000 entries since its last Raft snapshot. Its log is growing, and its next start will be slow.
               runbook_url: docs/runbooks/SnapshotTooOld.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a2 takes no Raft snapshots
-              description: It has applied 700000 entries since its last one. Its log grows, and its next start takes long.
+              summary: a2 is not taking Raft snapshots
+              description: The node has applied 700000 entries since its last Raft snapshot. Its log is growing, and its next start will be slow.
               runbook_url: docs/runbooks/SnapshotTooOld.md
 
   - name: FsyncSlow  # nothing is written at b2 any more
@@ -360,17 +360,17 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The disk of a1 is slow
-              description: '1 % of the log''s fsyncs take longer than 700ms. All writes wait for a majority of them.'
+              description: 1% of Raft log fsyncs take longer than 700ms. Every write waits for an fsync on a majority of nodes.
               runbook_url: docs/runbooks/FsyncSlow.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: The disk of a2 is very slow
-              description: '1 % of the log''s fsyncs take longer than 3s. Members may take the leader for dead.'
+              description: 1% of Raft log fsyncs take longer than 3s. This can cause leader elections.
               runbook_url: docs/runbooks/FsyncSlow.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The disk of a2 is slow
-              description: '1 % of the log''s fsyncs take longer than 3s. All writes wait for a majority of them.'
+              description: 1% of Raft log fsyncs take longer than 3s. Every write waits for an fsync on a majority of nodes.
               runbook_url: docs/runbooks/FsyncSlow.md
 
   - name: StateHashMismatch  # in a the leader itself differed, and is gone; b1 no longer leads
@@ -400,7 +400,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: Replicas of a differ
-              description: The check of the replicas has found registries that are not the same, within the last day.
+              description: A replica check in the last day found that the registry differs between nodes.
               runbook_url: docs/runbooks/StateHashMismatch.md
       - eval_time: 200m
         alertname: StateHashMismatch
@@ -427,7 +427,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: Replicas of a differ
-              description: The check of the replicas has found registries that are not the same, within the last day.
+              description: A replica check in the last day found that the registry differs between nodes.
               runbook_url: docs/runbooks/StateHashMismatch.md
       - eval_time: 26h
         alertname: StateHashMismatch
@@ -454,12 +454,12 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The clocks of a1 and its leader differ
-              description: This one is ahead by about -2s. Certificates, signatures for S3 and times in logs suffer; leases do not.
+              description: The node is ahead by about -2s. This affects certificates, S3 request signatures and log timestamps, but not leases.
               runbook_url: docs/runbooks/ClockSkewHigh.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The clocks of a2 and its leader differ
-              description: This one is ahead by about 5s. Certificates, signatures for S3 and times in logs suffer; leases do not.
+              description: The node is ahead by about 5s. This affects certificates, S3 request signatures and log timestamps, but not leases.
               runbook_url: docs/runbooks/ClockSkewHigh.md
 
   - name: DiskSpaceLow  # a1 has 11 % and loses 29 % a day, a2 has 15 % and loses nothing, a3 has 3 %
@@ -487,12 +487,12 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning, volume: data}
             exp_annotations:
               summary: The disk of a1 for data will be full within a day
-              description: '11% of it are free, and it fills as fast as in the last 6 hours.'
+              description: 11% of the disk is free. The forecast is based on the last 6 hours.
               runbook_url: docs/runbooks/DiskSpaceLow.md
           - exp_labels: {cluster: a, instance: a3, job: assetmanagerd, severity: critical, volume: data}
             exp_annotations:
               summary: The disk of a3 for data is almost full
-              description: '3% of it are free.'
+              description: Only 3% of the disk is free.
               runbook_url: docs/runbooks/DiskSpaceLow.md
 
   - name: DiskSpaceLow for inodes  # a1 has 2 %, a2 has 50 %
@@ -516,7 +516,7 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: critical, resource: inodes, volume: 'prepare:/srv/jailer'}
             exp_annotations:
               summary: The disk of a1 for prepare:/srv/jailer has almost no inodes left
-              description: '2% of them are free. Without inodes no file can be created, however much space is free.'
+              description: Only 2% of the inodes are free. When they run out, no file can be created, even if there is free space.
               runbook_url: docs/runbooks/DiskSpaceLow.md
 
   - name: CertificateExpiresSoon  # a1: 10 of 90 days left; a2: 10 of 60 min; b1: 20 of 90 days; b2: 40 of 60 min
@@ -548,12 +548,12 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The certificate of a1 expires soon
-              description: It has 9d 23h 55m 0s left and should have been renewed. No new connection to this node works after that.
+              description: The certificate expires in 9d 23h 55m 0s and is overdue for renewal. New connections will fail once it has expired.
               runbook_url: docs/runbooks/CertificateExpiresSoon.md
           - exp_labels: {cluster: a, instance: a2, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: The certificate of a2 expires soon
-              description: It has 5m 0s left and should have been renewed. No new connection to this node works after that.
+              description: The certificate expires in 5m 0s and is overdue for renewal. New connections will fail once it has expired.
               runbook_url: docs/runbooks/CertificateExpiresSoon.md
 
   - name: CredentialExpiresSoon  # the token has 5 days left, the others 20
@@ -575,10 +575,10 @@ tests:
           - exp_labels: {cluster: a, kind: token, name: ci, severity: warning}
             exp_annotations:
               summary: The token credential ci expires soon
-              description: Calls that depend on it will be rejected.
+              description: Calls that depend on this credential will be rejected once it has expired.
               runbook_url: docs/runbooks/CredentialExpiresSoon.md
           - exp_labels: {cluster: a, kind: authority, name: root, severity: warning}
             exp_annotations:
               summary: The authority credential root expires soon
-              description: Calls that depend on it will be rejected.
+              description: Calls that depend on this credential will be rejected once it has expired.
               runbook_url: docs/runbooks/CredentialExpiresSoon.md

@@ -28,8 +28,8 @@ tests:
         exp_alerts:
           - exp_labels: {backend: s3, cluster: a, instance: a1, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: The blob store fails a1
-              description: '33.33% of the operations in the store s3 fail.'
+              summary: Blob store operations are failing on a1
+              description: 33.33% of operations on the s3 store are failing.
               runbook_url: docs/runbooks/BlobStoreErrors.md
 
   - name: BlobStoreHanging
@@ -48,8 +48,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: The directory of blobs does not answer a1
-              description: 'Calls into it that have taken longer than they may: 3. The node is not ready.'
+              summary: The blob directory is not responding on a1
+              description: 'File system calls that have exceeded their timeout: 3. The node is not ready.'
               runbook_url: docs/runbooks/BlobStoreHanging.md
 
   - name: BlobMissing  # all nodes of a say the same
@@ -76,8 +76,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: Assets of a have lost their bytes
-              description: 'Registered assets whose blobs are missing or wrong in the store: 3. They cannot be leased or prepared.'
+              summary: Assets in a have missing or damaged blobs
+              description: 'Assets whose blobs are missing or damaged in the store: 3. They cannot be leased or prepared.'
               runbook_url: docs/runbooks/BlobMissing.md
 
   - name: BlobUnrepaired  # b1 no longer leads
@@ -104,8 +104,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: Blobs of a are damaged and could not be made again
-              description: 'Blobs in the store that have wrong bytes or cannot be read: 2.'
+              summary: Damaged blobs in a could not be repaired
+              description: 'Blobs in the store that are damaged or unreadable: 2.'
               runbook_url: docs/runbooks/BlobUnrepaired.md
 
   - name: ScrubStopped  # b1 was restarted
@@ -124,8 +124,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, place: store, severity: warning}
             exp_annotations:
-              summary: a1 may read wrongly
-              description: Scrubbing the store found so many wrong blobs that it suspects this machine and has stopped, within the last day.
+              summary: a1 may be corrupting the data that it reads
+              description: A scrub of the store stopped in the last day. It found so many checksum errors that this machine is the likely cause.
               runbook_url: docs/runbooks/ScrubStopped.md
 
   - name: SweepRefused
@@ -144,8 +144,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
-              summary: Store and registry of a do not belong together
-              description: A sweep found so much missing on one side that it left the store alone, within the last 25 hours.
+              summary: The store of a does not match its registry
+              description: A sweep in the last 25 hours found too many differences between the store and the registry, so it left the store unchanged.
               runbook_url: docs/runbooks/SweepRefused.md
 
   - name: OrphanBlobsGrowing  # two nodes of a have led, b finds a few
@@ -166,8 +166,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: The store of a fills with blobs that nobody registers
-              description: Sweeps have found 140 blobs without a record in 2 days.
+              summary: Unregistered blobs are accumulating in the store of a
+              description: Sweeps have found 140 unregistered blobs in the last 2 days.
               runbook_url: docs/runbooks/OrphanBlobsGrowing.md
 
   - name: GCNotRunning  # in b another node leads now; in c collecting is switched off
@@ -198,8 +198,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a collects no garbage
-              description: The last collection was 2h 29m 0s ago. Expired leases stay, and the store fills.
+              summary: Garbage collection is not running in a
+              description: The last collection was 2h 29m 0s ago. Unused assets are not being deleted, so the store keeps growing.
               runbook_url: docs/runbooks/GCNotRunning.md
 
   - name: BlobDeletionsFailing  # b had trouble for a while
@@ -219,7 +219,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
               summary: Blobs of a cannot be deleted
-              description: Attempts have been failing for an hour. The assets stay in deletion, and their room is not given back.
+              description: Deletions have been failing for an hour. The affected assets still use space in the store.
               runbook_url: docs/runbooks/BlobDeletionsFailing.md
 
   - name: DeletionBacklogGrowing  # b works off a large purge
@@ -242,6 +242,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: warning}
             exp_annotations:
-              summary: a does not keep up with its deletions
-              description: 50k blobs and snapshots wait to be deleted, and that has not shrunk for half an hour.
+              summary: a has a growing backlog of deletions
+              description: 50k blobs and saves are waiting to be deleted, and the backlog has not shrunk in 30 minutes.
               runbook_url: docs/runbooks/DeletionBacklogGrowing.md
