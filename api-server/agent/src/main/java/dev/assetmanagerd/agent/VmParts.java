@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent;
 
+import dev.assetmanagerd.packing.PackThreads;
+import dev.assetmanagerd.agent.image.KeptVersions;
 import dev.assetmanagerd.agent.image.HostImages;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
@@ -33,14 +35,17 @@ final class VmParts {
   final HostVms service;
 
   VmParts(AgentSettings settings, HostAgent.Resources with, AssetParts assets) throws IOException {
-    directories =
+    PackThreads.SHARED.setLimit(settings.packThreads());
+directories =
         new DirectoryRecords(
             settings.directory().resolve("directories"), with.placement(), with.bootId());
     SnapshotJournal journal =
         new SnapshotJournal(
             settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
 
-    images =
+    KeptVersions lastVersions = new KeptVersions(assets.files, assets.catalog, assets.cluster, assets.cache, settings.confinesVms());
+with.repeat("agent-versions", SWEEP_INTERVAL, lastVersions::check);
+images =
         with.closed(
             new HostImages(
                 settings,
@@ -49,7 +54,7 @@ final class VmParts {
                 assets.cache,
                 assets.files,
                 with.placement().copies().orElseThrow(),
-                journal::parentsInUse,
+                journal::parentsInUse, lastVersions,
                 with.meters()));
     UploadQueue uploads =
         with.closed(

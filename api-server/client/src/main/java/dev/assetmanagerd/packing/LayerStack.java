@@ -19,7 +19,7 @@ public record LayerStack(boolean plainBase, List<Generation> generations) {
   public static final LayerStack EMPTY = new LayerStack(false, List.of());
 
   private static final int MERGED_AT_ONCE = 4;
-  private static final int MAX_GENERATIONS = 16;
+  static final int MAX_GENERATIONS = 16;
   private static final int MAX_SHARED = 8;
 
   /**

@@ -223,7 +223,7 @@ public final class Layers {
   }
 
   void writeTo(Path target, Checksums sums, long maxDataBytes) throws IOException {
-    try (PageWriter out = new PageWriter(target, this, maxDataBytes)) {
+    try (PageWriter out = new PageWriter(target, this, /* patches= */ false, maxDataBytes)) {
       read(sums, out);
     }
   }
@@ -231,15 +231,11 @@ public final class Layers {
   /** Writes a diff of whole pages into a file that nobody else uses. Does not flush it. */
   public static void patch(Path target, DiffCopy diff) throws IOException {
     Layers changes = unchanged().with(diff);
-    try (PageWriter out = new PageWriter(target, changes, Long.MAX_VALUE)) {
+    try (PageWriter out = new PageWriter(target, changes, /* patches= */ true, Long.MAX_VALUE)) {
       SegmentLoop.run(
           Optional.empty(),
           changes,
-          (number, space) ->
-              () -> {
-                out.write(number, space.after, space.covered);
-                return true;
-              });
+          (number, space) -> { out.write(number, space.after, space.covered); return () -> true; });
     }
   }
 
@@ -249,11 +245,8 @@ public final class Layers {
         this,
         (number, space) -> {
           Checksums.Part part = sums.measure(number, space.after);
-          return () -> {
-            sums.add(part);
-            if (out != null) {
-              out.write(number, space.after, space.covered);
-            }
+          if (out != null) { out.write(number, space.after, space.covered); }
+return () -> { sums.add(part);
             return true;
           };
         });

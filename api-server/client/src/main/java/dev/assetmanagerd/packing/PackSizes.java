@@ -15,7 +15,10 @@ public final class PackSizes {
   /** S3 takes 5 GiB in one request. */
   private static final long MAX_PIECE_BYTES = 4L << 30;
 
-  private PackSizes() {}
+  /** Each piece is uploaded on a connection of its own. */
+private static final int PIECES_PER_LAYER = 8;
+
+private PackSizes() {}
 
   private static long smallBytes() {
     return Long.getLong(SMALL_PROPERTY, 1 << 20);
@@ -31,14 +34,28 @@ public final class PackSizes {
     return dataBytes > 16 * smallBytes();
   }
 
-  /** The size at which a pack of one of these files is continued in another piece. */
+  /** The largest size at which a pack of one of these files is continued in another piece. */
   public static long pieceBytes(List<SetFile> set) {
     return Math.max(
-        Long.getLong(PIECE_PROPERTY, 128 << 20),
+        usualPieceBytes(),
         Math.min(MAX_PIECE_BYTES, Packs.maxBytes(totalBytes(set)) / PIECES_PER_SET));
   }
 
-  /** A file's share of the layers that its set may have. */
+  /**
+ * The size of the pieces of one layer. A layer of medium size is split too, if the file has enough members to spare for all its generations.
+ *
+ * @param pageBytes an upper limit of the layer's pages, before compression
+ */
+public static long pieceBytes(List<SetFile> set, long pageBytes, long spareMembers) {
+  long pieces = Math.max(1, Math.min(PIECES_PER_LAYER, spareMembers / LayerStack.MAX_GENERATIONS));
+  return Math.min(pieceBytes(set), Math.max(usualPieceBytes() / PIECES_PER_LAYER, Packs.maxBytes(pageBytes) / pieces));
+}
+
+private static long usualPieceBytes() {
+  return Long.getLong(PIECE_PROPERTY, 128 << 20);
+}
+
+/** A file's share of the layers that its set may have. */
   public static long maxLayers(long sizeBytes, List<SetFile> set) {
     int half = Manifests.MAX_LAYERS / 2;
     return half / set.size() + half * sizeBytes / Math.max(1, totalBytes(set));

@@ -12,8 +12,7 @@ import java.util.BitSet;
 import java.util.concurrent.Semaphore;
 
 /**
- * Writes pages at their offsets in a plain file, and makes holes of those that are zeros. For one
- * thread at a time.
+ * Writes pages at their offsets in a plain file, and makes holes of those that are zeros. Thread-safe.
  */
 final class PageWriter implements Closeable {
   /** A burst of resumes ends sooner for most if the large files are written a few at a time. */
@@ -26,19 +25,21 @@ final class PageWriter implements Closeable {
   private final RandomAccessFile out;
   private final EarlyFlush flush;
   private final Layers source;
+private final boolean patches;
   private final long maxDataBytes;
   private final boolean large;
   private long dataBytes;
 
-  /** Empties the file, unless the source has only changes. */
-  PageWriter(Path path, Layers source, long maxDataBytes) throws IOException {
+  /** @param patches whether the file has an earlier version. Otherwise it is emptied */
+PageWriter(Path path, Layers source, boolean patches, long maxDataBytes) throws IOException {
+this.patches = patches;
     this.path = path;
     this.source = source;
     this.maxDataBytes = maxDataBytes;
     this.flush = new EarlyFlush(path);
     this.out = new RandomAccessFile(path.toFile(), "rw");
     try {
-      if (!source.isPartial() && out.length() > 0) {
+      if (!patches && out.length() > 0) {
         out.setLength(0);
       }
       out.setLength(source.sizeBytes());
@@ -52,7 +53,8 @@ final class PageWriter implements Closeable {
     }
   }
 
-  void write(long number, byte[] segment, BitSet pages) throws IOException {
+  /** Synchronized, because concurrent writers of one file would only spin on a kernel lock. */
+synchronized void write(long number, byte[] segment, BitSet pages) throws IOException {
     long origin = number * Segments.BYTES;
     int length = (int) Math.min(Segments.BYTES, source.sizeBytes() - origin);
     int first = pages.nextSetBit(0);
@@ -71,7 +73,7 @@ final class PageWriter implements Closeable {
         throw new BadPackException(
             "the pack expands to more than its " + maxDataBytes + " bytes of declared data");
       }
-      if (!zeros || (source.isPartial() && !Preallocation.tryPunchHole(path, start, bytes))) {
+      if (!zeros || (patches && !Preallocation.tryPunchHole(path, start, bytes))) {
         SparseFiles.writeAll(out.getChannel(), run, origin);
         flush.wrote(start, bytes);
       }

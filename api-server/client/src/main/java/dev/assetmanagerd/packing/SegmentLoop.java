@@ -14,14 +14,10 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Goes through the segments of a file on several cores. All loops of a process take turns on a few
- * threads, so their buffers do not grow with the number of callers.
+ * Goes through the segments of a file on several {@link PackThreads}.
  */
 final class SegmentLoop {
-  private static final int LANES = Math.min(4, Runtime.getRuntime().availableProcessors());
-
-  /** One loop whose disk hangs leaves threads for the others. */
-  private static final Executor THREADS = Threads.pool("segments-%d", 2 * LANES);
+  private static final PackThreads THREADS = PackThreads.SHARED;
 
   private static final ThreadLocal<Space> SPACE = ThreadLocal.withInitial(Space::new);
   private static final byte[] ZEROS = new byte[Segments.PAGE_BYTES * 4];
@@ -63,6 +59,7 @@ final class SegmentLoop {
   private final boolean afterBuildsOnBefore;
   private final long count;
   private final Work work;
+private final boolean background = PackThreads.isBackground();
   private final Semaphore endedLanes = new Semaphore(0);
 
   // This object's lock guards these.
@@ -91,16 +88,16 @@ final class SegmentLoop {
   }
 
   private void run() throws IOException {
-    int lanes = (int) Math.max(1, Math.min(LANES, count));
-    for (int i = 0; i < lanes; i++) {
-      THREADS.execute(this::step);
-    }
-    try {
+    int lanes = (int) Math.max(1, Math.min(THREADS.perFile(), count));
+for (int i = 0; i < lanes; i++) { THREADS.execute(this::step, background); }
+int guests = background ? 0 : 1;
+THREADS.addGuests(guests);
+try {
       endedLanes.acquire(lanes);
     } catch (InterruptedException e) {
       stop(Await.interrupted("for the segments of a file", e));
       endedLanes.acquireUninterruptibly(lanes); // they still use the files
-    }
+    } finally { THREADS.addGuests(-guests); }
     synchronized (this) {
       if (failure != null) {
         throw Await.asIoOrThrow(failure);
@@ -122,7 +119,7 @@ final class SegmentLoop {
       Step step = take();
       if (step != null) {
         process(step, SPACE.get());
-        THREADS.execute(this::step);
+        THREADS.execute(this::step, background);
         return;
       }
     } catch (IOException | InterruptedException | RuntimeException | Error e) {

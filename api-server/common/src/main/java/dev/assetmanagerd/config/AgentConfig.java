@@ -79,7 +79,7 @@ public record AgentConfig(
             values.get(AgentOptions.OFFLINE_STARTS),
             values.get(AgentOptions.OFFLINE_LEASES),
             values.get(AgentOptions.READ_MAX_AGE),
-            values.get(AgentOptions.SNAPSHOT_UPLOADS),
+            values.get(AgentOptions.SNAPSHOT_UPLOADS), values.get(AgentOptions.PACK_THREADS),
             values.get(AccessOptions.CONFINE_VMS),
             common.storage().cache(),
             common.prepare(),

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.file;
 
+import java.util.function.Consumer;
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Native;
 import com.sun.jna.NativeLong;
@@ -66,7 +67,18 @@ public final class Extents {
     }
   }
 
-  /** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
+  /** Lists the written extents in a range, cut to that range. Flushes the file. */
+static void forEachWritten(Path file, Data range, Consumer<Data> action) throws IOException {
+  try (Cursor extents = new Cursor(file)) {
+    for (Extent one = extents.from(range.start()); one.start() < range.end(); one = extents.from(one.end())) {
+      if ((one.flags() & UNWRITTEN) == 0) {
+        action.accept(new Data(Math.max(range.start(), one.start()), Math.min(range.end(), one.end())));
+      }
+    }
+  }
+}
+
+/** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
   public static boolean areWritten(Path file, List<Data> ranges) {
     try (Cursor extents = new Cursor(file)) {
       for (Data range : ranges) {

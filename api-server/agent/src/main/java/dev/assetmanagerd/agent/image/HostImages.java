@@ -86,6 +86,7 @@ public final class HostImages
   private final ReadyCopies ready;
   private final CopiesAhead copies;
   private final Supplier<Set<String>> parentsInUse;
+private final KeptVersions lastVersions;
 
   /** The names of the expanded files of sets, by the checksums of those. */
   private final Map<String, List<String>> expansions = new ConcurrentHashMap<>();
@@ -115,8 +116,8 @@ public final class HostImages
       BlobCache cache,
       AssetFiles files,
       ReadyCopies ready,
-      Supplier<Set<String>> parentsInUse,
-      Meters meters) {
+      Supplier<Set<String>> parentsInUse, KeptVersions lastVersions, Meters meters) {
+this.lastVersions = lastVersions;
     this.parentsInUse = parentsInUse;
     this.settings = settings;
     this.host = HostFacts.ofThisHost(settings.prefetch().hostLabels());
@@ -423,7 +424,8 @@ public final class HostImages
         .get()
         .forEach(
             name -> atLeast.accept(name, Sha256.isMadeUp(name) ? Worth.PAUSED : Worth.ORDINARY));
-    for (KnownAsset known : catalog.known()) {
+    lastVersions.names().forEach(name -> atLeast.accept(name, Worth.EXPANDED));
+for (KnownAsset known : catalog.known()) {
       if (known.getSnapshot().hasVm()
           || known.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
         namesInCache(known.getAsset())

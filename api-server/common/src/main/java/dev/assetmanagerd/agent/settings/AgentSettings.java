@@ -26,7 +26,7 @@ public record AgentSettings(
     Duration offlineStarts,
     boolean offlineLeases,
     Duration readMaxAge,
-    int snapshotUploads,
+    int snapshotUploads, int packThreads,
     boolean confinesVms,
     BlobCacheOptions cache,
     PrepareOptions prepare,

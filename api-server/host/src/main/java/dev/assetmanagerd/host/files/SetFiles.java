@@ -32,13 +32,14 @@ import java.util.function.Function;
  * Provides the files of sets on this host. It expands packs into the cache. Thread-safe; blocks.
  *
  * @param target the VM's directory, if the files are about to be placed there
+ * @param lastVersion another version of the wanted file, which the cache may still have
  */
-public record SetFiles(AssetFiles files, Optional<Path> target) {
+public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile> lastVersion) {
 
   private static final Striped<Lock> EXPANDING = Striped.lazyWeakLock(4096);
 
   public SetFiles(AssetFiles files) {
-    this(files, Optional.empty());
+    this(files, Optional.empty(), Optional.empty());
   }
 
   /** The name of an expanded file in the cache. It covers all that the manifest claims. */

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.capture;
 
+import dev.assetmanagerd.packing.ParallelFiles;
+import dev.assetmanagerd.packing.PackThreads;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.CapturedSave;
@@ -53,6 +55,8 @@ public final class Capture implements AutoCloseable {
 
   /** Smaller ranges are quicker to copy than to clone, read back and delete. */
   private static final long MIN_CLONED_RANGE_BYTES = 256 << 10;
+
+private static final ParallelFiles PARALLEL = new ParallelFiles();
 
   /**
    * @param diff the ranges that were copied; empty if the whole file was
@@ -130,12 +134,7 @@ public final class Capture implements AutoCloseable {
     if (plan.request().isByOwner()) {
       flushDisks();
     }
-    Map<String, Copied> copies = new LinkedHashMap<>();
-    for (var source : sources.entrySet()) {
-      requireUnchanged();
-      copies.put(source.getKey(), copyFile(source.getKey(), source.getValue()));
-      files.recount();
-    }
+    Map<String, Copied> copies = PackThreads.SHARED.forGuest(this::copyFiles);
     requireUnchanged();
     Map<String, Diff> diffs = new HashMap<>();
     for (var copy : copies.entrySet()) {
@@ -152,7 +151,26 @@ public final class Capture implements AutoCloseable {
         Map.copyOf(Maps.transformValues(copies, Copied::dataBytes)));
   }
 
-  /**
+  /** If space is short, each file returns what it has reserved for zeros before the next begins. */
+private Map<String, Copied> copyFiles() throws IOException {
+  long bytes = 0;
+  for (VmFile source : sources.values()) {
+    bytes += source.dataBytes();
+  }
+  Map<String, Copied> copies = new LinkedHashMap<>();
+  if (PackSizes.isLarge(bytes) && files.room.hasPlentyFor(bytes) && bytes < files.directory().toFile().getUsableSpace()) {
+    copies.putAll(PARALLEL.map(sources.keySet(), this::copyFile));
+    files.recount();
+  } else {
+    for (String name : sources.keySet()) {
+      copies.put(name, copyFile(name));
+      files.recount();
+    }
+  }
+  return copies;
+}
+
+/**
    * Otherwise a power cut could leave the directory with older disks than this save has, and the
    * next save would store those. A VMM flushes its disks for a snapshot, so this rarely writes
    * anything.
@@ -182,7 +200,9 @@ public final class Capture implements AutoCloseable {
     return Map.copyOf(times);
   }
 
-  private Copied copyFile(String name, VmFile source) throws IOException {
+  private Copied copyFile(String name) throws IOException {
+requireUnchanged();
+VmFile source = Objects.requireNonNull(sources.get(name));
     ParentFile base = diffBases.get(name);
     if (base != null) {
       if (!base.diffsToCopy().isEmpty()

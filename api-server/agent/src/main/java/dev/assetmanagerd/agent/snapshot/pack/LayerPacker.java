@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.pack;
 
+import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
@@ -52,9 +53,11 @@ final class LayerPacker implements Closeable {
   private final KnownSet parentSet;
   private final List<SetFile> set;
   private final long sizeBytes;
+private final boolean smallPieces;
   private final Set<Path> drafts = ConcurrentHashMap.newKeySet();
 
-  LayerPacker(PendingFile file) {
+  LayerPacker(PendingFile file, boolean smallPieces) {
+this.smallPieces = smallPieces;
     this.file = file;
     this.files = file.files();
     this.tables = file.journal().tables();
@@ -196,7 +199,7 @@ final class LayerPacker implements Closeable {
     if (diff.isPresent()) {
       try {
         LayerWriter.Written layer =
-            writer(below, file.name())
+            writer(below, file.name(), Diffs.bytes(diff.get().ranges()))
                 .write(scan(Layers.unchanged().with(diff.get()), Optional.of(known), file.name()));
         if (file.hasDiff()) {
           return layer;
@@ -218,7 +221,7 @@ final class LayerPacker implements Closeable {
           if (below.members() == 0) {
             files.room.freeDisk(Packs.maxBytes(bytes.dataBytes()) - path(draft).toFile().length());
           }
-          LayerWriter.Written written = writer(below, draft).write(scan(bytes, known, draft));
+          LayerWriter.Written written = writer(below, draft, bytes.dataBytes()).write(scan(bytes, known, draft));
           last.set(written);
           return written.file().crc().orElseThrow();
         });
@@ -229,11 +232,11 @@ final class LayerPacker implements Closeable {
     return stack.isFull() || stack.members() > PackSizes.maxLayers(sizeBytes, set);
   }
 
-  LayerWriter writer(LayerStack below, String draft) {
+  LayerWriter writer(LayerStack below, String draft, long pageBytes) {
     return new LayerWriter(
         below,
         piece -> path(piece == 0 ? draft : PendingFiles.part(draft, piece)),
-        PackSizes.pieceBytes(set));
+        smallPieces ? PackSizes.pieceBytes(set, pageBytes, PackSizes.maxLayers(sizeBytes, set) - below.members()) : PackSizes.pieceBytes(set));
   }
 
   private PageScan scan(Layers source, Optional<PageTable> known, String draft) {

@@ -28,7 +28,7 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
   }
 
   /** Makes them the file's own, and frees the space that was reserved for them. */
-  Pack install(PendingFiles files, String name) throws IOException {
+  void install(PendingFiles files, String name) throws IOException {
     List<String> names = PackFiles.names(name, pieces.size());
     for (int i = 0; i < pieces.size(); i++) {
       DurableFiles.syncFile(pieces.get(i).path());
@@ -40,7 +40,7 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
     DurableFiles.discard(files.path(name, Form.PACKING));
     DurableFiles.discard(files.path(PackFiles.tableOf(name), Form.PACKING));
     DurableFiles.syncDirectory(files.directory());
-    return pack;
+    
   }
 
   private static void move(WrittenFile draft, PendingFiles files, String name, Form form)

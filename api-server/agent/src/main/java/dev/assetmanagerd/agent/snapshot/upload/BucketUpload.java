@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
+import dev.assetmanagerd.packing.ParallelFiles;
+import java.util.concurrent.Semaphore;
 import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
@@ -34,7 +36,15 @@ import java.util.concurrent.TimeUnit;
 
 /** Puts the packs of a save straight into the bucket, several at a time. For one caller. */
 final class BucketUpload implements AutoCloseable {
-  private static final int PARALLEL_PACKS = 4;
+  /** Every upload gets these, so that a small save never waits for large ones. */
+private static final int OWN_CONNECTIONS = 4;
+
+private static final int MAX_CONNECTIONS = 16;
+
+/** All uploads share these, which bounds their buffers. */
+private static final Semaphore EXTRA_CONNECTIONS = new Semaphore(24);
+
+private static final ParallelFiles HASHING = new ParallelFiles();
   private static final Duration DEFAULT_RENEWAL = Duration.ofMinutes(2);
 
   /** Registers the save whose packs are in the bucket. */
@@ -46,7 +56,8 @@ final class BucketUpload implements AutoCloseable {
   private final Channel node;
   private final PendingFiles files;
   private final List<String> names;
-  private final ExecutorService threads = Threads.pool("pack-upload-%d", PARALLEL_PACKS);
+  private final int extraConnections;
+private final ExecutorService threads;
   private final Context.CancellableContext transfers = Context.current().withCancellation();
   private volatile SignSnapshotResponse signed = SignSnapshotResponse.getDefaultInstance();
 
@@ -59,6 +70,10 @@ final class BucketUpload implements AutoCloseable {
     this.node = node;
     this.files = files;
     this.names = names;
+int extra = 0;
+while (OWN_CONNECTIONS + extra < Math.min(MAX_CONNECTIONS, names.size()) && EXTRA_CONNECTIONS.tryAcquire()) { extra++; }
+this.extraConnections = extra;
+this.threads = Threads.pool("pack-upload-%d", OWN_CONNECTIONS + extra);
   }
 
   /**
@@ -70,10 +85,7 @@ final class BucketUpload implements AutoCloseable {
   Asset send(CreateSetRequest set, boolean resuming, Registration registration) throws IOException {
     bucket.requireUsable();
     SignSnapshotRequest.Builder request = SignSnapshotRequest.newBuilder().setSet(set);
-    for (Future<String> checksum :
-        names.stream().map(name -> threads.submit(() -> sha256(name))).toList()) {
-      request.addChecksums(Await.result(checksum, Await.FOREVER, Await::asIoOrThrow));
-    }
+    request.addAllChecksums(HASHING.map(names, this::sha256).values());
     // Packs are missing after the first round if their reservations have lapsed meanwhile.
     for (int round = 0; round < 2; round++) {
       try {
@@ -182,5 +194,6 @@ final class BucketUpload implements AutoCloseable {
   public void close() {
     transfers.close();
     threads.shutdownNow();
+EXTRA_CONNECTIONS.release(extraConnections);
   }
 }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
+import dev.assetmanagerd.packing.PackThreads;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
@@ -212,7 +213,7 @@ public final class UploadQueue implements AutoCloseable {
 
   private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
     journal.clearPlan(entry);
-    Variant plan = upload.newPlan();
+    Variant plan = PackThreads.inBackground(upload::newPlan);
     journal.setPlan(entry, plan);
     return plan;
   }

@@ -1,0 +1,120 @@
+package dev.assetmanagerd.packing;
+
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.Queue;
+import java.util.ArrayDeque;
+import java.io.IOException;
+import io.grpc.Context;
+import dev.assetmanagerd.base.Threads;
+
+/**
+ * The threads that hash, compress and expand for all files of a process, so that their buffers do not grow with the number of callers. While a guest waits, background work gets only a quarter of them. It never stops, because the guest may be waiting for the space that an upload frees. Thread-safe.
+ */
+public final class PackThreads {
+  public static final PackThreads SHARED = new PackThreads(Runtime.getRuntime().availableProcessors(), Runtime.getRuntime().maxMemory());
+
+  private static final long HEAP_BYTES_PER_THREAD = 4L * Segments.BYTES;
+  private static final Context.Key<Boolean> BACKGROUND = Context.keyWithDefault("background-packing", false);
+
+  /** Work that reads or writes files. */
+  public interface Job<T> {
+    T run() throws IOException;
+  }
+
+  private final int cores;
+  private final long heapBytes;
+  private final ThreadPoolExecutor pool = Threads.pool("segments-%d", 1);
+
+  // This object's lock guards these.
+  private final Queue<Runnable> deferred = new ArrayDeque<>();
+  private int admitted;
+  private int waitingGuests;
+
+  PackThreads(int cores, long heapBytes) {
+    this.cores = cores;
+    this.heapBytes = heapBytes;
+    setLimit(0);
+  }
+
+  /**
+   * Sets the number of threads. Their buffers never take more than a quarter of the heap.
+   *
+   * @param threads 0 for half of the cores. Small hosts get more, because threads also wait for the disk
+   */
+  public synchronized void setLimit(int threads) {
+    int wanted = threads > 0 ? threads : Math.max(cores / 2, Math.min(8, 2 * cores));
+    int count = (int) Math.max(1, Math.min(wanted, heapBytes / 4 / HEAP_BYTES_PER_THREAD));
+    pool.setMaximumPoolSize(Math.max(count, count()));
+    pool.setCorePoolSize(count);
+    pool.setMaximumPoolSize(count);
+  }
+
+  int count() {
+    return pool.getCorePoolSize();
+  }
+
+  /** How many threads one file may use. If its disk hangs, some remain for other files. */
+  int perFile() {
+    return Math.min(cores, count() - count() / 4);
+  }
+
+  /** Runs a job on this thread, and lets its passes over files give way to all others. */
+  public static <T> T inBackground(Job<T> job) throws IOException {
+    Context marked = Context.current().withValue(BACKGROUND, true);
+    Context previous = marked.attach();
+    try {
+      return job.run();
+    } finally {
+      marked.detach(previous);
+    }
+  }
+
+  static boolean isBackground() {
+    return BACKGROUND.get();
+  }
+
+  /** Runs a job on this thread, and slows background work down meanwhile. */
+  public <T> T forGuest(Job<T> job) throws IOException {
+    addGuests(1);
+    try {
+      return job.run();
+    } finally {
+      addGuests(-1);
+    }
+  }
+
+  synchronized void addGuests(int count) {
+    waitingGuests += count;
+    admit();
+  }
+
+  /** Queues a short task. It must not wait for one that has not started. */
+  synchronized void execute(Runnable task, boolean background) {
+    if (background) {
+      deferred.add(task);
+      admit();
+    } else {
+      pool.execute(task);
+    }
+  }
+
+  private void admit() {
+    int allowed = waitingGuests > 0 ? Math.max(1, count() / 4) : count();
+    while (admitted < allowed && !deferred.isEmpty()) {
+      Runnable task = deferred.remove();
+      pool.execute(() -> runAdmitted(task));
+      admitted++;
+    }
+  }
+
+  private void runAdmitted(Runnable task) {
+    try {
+      task.run();
+    } finally {
+      synchronized (this) {
+        admitted--;
+        admit();
+      }
+    }
+  }
+}
