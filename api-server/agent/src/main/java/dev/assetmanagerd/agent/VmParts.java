@@ -1,8 +1,7 @@
 package dev.assetmanagerd.agent;
 
-import dev.assetmanagerd.packing.PackThreads;
-import dev.assetmanagerd.agent.image.KeptVersions;
 import dev.assetmanagerd.agent.image.HostImages;
+import dev.assetmanagerd.agent.image.KeptVersions;
 import dev.assetmanagerd.agent.settings.AgentSettings;
 import dev.assetmanagerd.agent.snapshot.HostAssets;
 import dev.assetmanagerd.agent.snapshot.SnapshotPublisher;
@@ -15,6 +14,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.Preparation;
 import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.packing.PackThreads;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -36,16 +36,18 @@ final class VmParts {
 
   VmParts(AgentSettings settings, HostAgent.Resources with, AssetParts assets) throws IOException {
     PackThreads.SHARED.setLimit(settings.packThreads());
-directories =
+    directories =
         new DirectoryRecords(
             settings.directory().resolve("directories"), with.placement(), with.bootId());
     SnapshotJournal journal =
         new SnapshotJournal(
             settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
 
-    KeptVersions lastVersions = new KeptVersions(assets.files, assets.catalog, assets.cluster, assets.cache, settings.confinesVms());
-with.repeat("agent-versions", SWEEP_INTERVAL, lastVersions::check);
-images =
+    KeptVersions lastVersions =
+        new KeptVersions(
+            assets.files, assets.catalog, assets.cluster, assets.cache, settings.confinesVms());
+    with.repeat("agent-versions", SWEEP_INTERVAL, lastVersions::check);
+    images =
         with.closed(
             new HostImages(
                 settings,
@@ -54,7 +56,8 @@ images =
                 assets.cache,
                 assets.files,
                 with.placement().copies().orElseThrow(),
-                journal::parentsInUse, lastVersions,
+                journal::parentsInUse,
+                lastVersions,
                 with.meters()));
     UploadQueue uploads =
         with.closed(

@@ -198,30 +198,37 @@ class LayersInTheClusterTest extends VmFixture {
   }
 
   @Test
-void mediumLayerGoesToTheBucketOnManyConnectionsAtOnce() throws Exception {
-  System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
-  TestAgent host = paused("wide", "");
-  store.inject(LayersInTheClusterTest::isDirectPut, 1, new Fault.BlackHole());
-  ok(call(host, "Save", "wide", PAUSED + RELEASE));
-  // None is answered, so they are all under way.
-  soon(() -> assertThat(requests().stream().filter(LayersInTheClusterTest::isDirectPut).map(ProxiedRequest::path).distinct()).hasSize(PIECES + 2));
-  host.close();
-  store.heal();
-  ok(call(host.start(), "Await", "wide", ""));
-  assertResumesElsewhere("wide");
-}
+  void mediumLayerGoesToTheBucketOnManyConnectionsAtOnce() throws Exception {
+    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    TestAgent host = paused("wide", "");
+    store.inject(LayersInTheClusterTest::isDirectPut, 1, new Fault.BlackHole());
+    ok(call(host, "Save", "wide", PAUSED + RELEASE));
+    // None is answered, so they are all under way.
+    soon(
+        () ->
+            assertThat(
+                    requests().stream()
+                        .filter(LayersInTheClusterTest::isDirectPut)
+                        .map(ProxiedRequest::path)
+                        .distinct())
+                .hasSize(PIECES + 2));
+    host.close();
+    store.heal();
+    ok(call(host.start(), "Await", "wide", ""));
+    assertResumesElsewhere("wide");
+  }
 
-@Test
-void mediumLayerStaysInOnePieceIfItsQuotaAllowsFewAssets() throws Exception {
-  System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
-  TestAgent host = paused("narrow", ", 'labels': {'team': 'narrow'}");
-  node.run("quota", "set", "--label=team=narrow", "--max-assets=6");
-  save(host, "narrow", PAUSED + RELEASE);
-  assertThat(layers("narrow")).isEmpty();
-  assertResumesElsewhere("narrow");
-}
+  @Test
+  void mediumLayerStaysInOnePieceIfItsQuotaAllowsFewAssets() throws Exception {
+    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    TestAgent host = paused("narrow", ", 'labels': {'team': 'narrow'}");
+    node.run("quota", "set", "--label=team=narrow", "--max-assets=6");
+    save(host, "narrow", PAUSED + RELEASE);
+    assertThat(layers("narrow")).isEmpty();
+    assertResumesElsewhere("narrow");
+  }
 
-@Test
+  @Test
   void busyStoreWithoutChecksumsInHeadGetsOnlyTheFailedPacksAgain() throws Exception {
     TestAgent host = paused("busy", "");
     store.injectTimes(LayersInTheClusterTest::isDirectPut, 1, new Fault.ErrorCode(503, "SlowDown"));

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.host.files.PageTables;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +8,7 @@ import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.PackSizes;
@@ -289,81 +289,86 @@ class SaveShortcutsTest extends VmFixture {
   }
 
   /** Saves the VM on another host until its last save here has expired and is merged away. */
-private void runElsewhere(TestAgent other, SetFile left) throws Exception {
-  TestAgent first = host;
-  DurableFiles.deleteRecursively(home);
-  host = other;
-  resume("away");
-  do {
-    save(host, name, guest.pause(home, true));
-  } while (Manifests.checksums(assertStored()).contains(left.getChecksum()));
-  save(host, name, guest.pause(home, true) + RELEASE);
-  DurableFiles.deleteRecursively(home);
-  host = first;
-  soon(() -> assertThat(cached(new Sha256(left.getChecksum()))).doesNotExist());
-}
-
-/** The first bytes of a table have its random key, which only a derived table shares. */
-private byte[] tableKey(SetFile file) throws IOException {
-  return Arrays.copyOf(Files.readAllBytes(cached(PageTables.nameOf(file))), PAGE);
-}
-
-/** Resumes the VM, and checks how much of its memory was written. */
-private void assertPatched(SetFile left, String target) throws Exception {
-  Path before = Files.createLink(host.directory.resolve(target), cached(SetFiles.nameOf(left)));
-  resume(target);
-  assertThat(Diffs.bytes(Extents.differences(before, home.resolve("memory")).orElseThrow())).isLessThan(RandomGuest.BYTES / 8);
-}
-
-@ParameterizedTest
-@ValueSource(strings = {"ext4", "xfs"})
-void returningVmStartsFromItsExpiredVersionUntilItIsDeleted(String type) throws Exception {
-  boot(type, "returning");
-  TestAgent other = agentOn(type, name + "-second");
-  save(host, name, guest.pause(home, true) + RELEASE);
-  SetFile left = assertStored();
-  host.start();
-  runElsewhere(other, left);
-  byte[] key = tableKey(left);
-  if (type.equals("xfs")) {
-    assertPatched(left, "back");
-  } else {
-    resume("back");
+  private void runElsewhere(TestAgent other, SetFile left) throws Exception {
+    TestAgent first = host;
+    DurableFiles.deleteRecursively(home);
+    host = other;
+    resume("away");
+    do {
+      save(host, name, guest.pause(home, true));
+    } while (Manifests.checksums(assertStored()).contains(left.getChecksum()));
+    save(host, name, guest.pause(home, true) + RELEASE);
+    DurableFiles.deleteRecursively(home);
+    host = first;
+    soon(() -> assertThat(cached(new Sha256(left.getChecksum()))).doesNotExist());
   }
-  assertThat(tableKey(assertStored())).isEqualTo(key);
 
-  save(host, name, guest.pause(home, true) + RELEASE);
-  SetFile last = assertStored();
-  runElsewhere(other, last);
-  assertThat(cached(PageTables.nameOf(last))).exists();
-  assertThat(cached(PageTables.nameOf(left))).doesNotExist();
-  node.run("vm", "delete", name, "--force");
-  soon(() -> assertThat(SetFiles.derivedNames(last)).noneMatch(file -> Files.exists(cached(new Sha256(file)))));
-}
-
-@ParameterizedTest
-@ValueSource(booleans = {false, true})
-void restoredCheckpointIsMadeFromALaterVersionUnlessThatIsDamaged(boolean damaged) throws Exception {
-  boot("xfs", "restored-" + damaged);
-  save(host, name, guest.pause(home, true) + ", 'checkpoint': 'early'");
-  byte[] early = guest.memory.clone();
-  save(host, name, guest.pause(home, true) + RELEASE);
-  SetFile later = assertStored();
-  host = agentOn("xfs", name + "-second");
-  resume("later");
-  ok(call(host, "Release", name, ""));
-  assertStored();
-  ok(call(host, "Restore", name, ", 'checkpoint': 'early'"));
-  System.arraycopy(early, 0, guest.memory, 0, early.length);
-  if (damaged) {
-    flip(cached(SetFiles.nameOf(later)), 5);
-    resume("restored");
-  } else {
-    assertPatched(later, "restored");
+  /** The first bytes of a table have its random key, which only a derived table shares. */
+  private byte[] tableKey(SetFile file) throws IOException {
+    return Arrays.copyOf(Files.readAllBytes(cached(PageTables.nameOf(file))), PAGE);
   }
-}
 
-@Test
+  /** Resumes the VM, and checks how much of its memory was written. */
+  private void assertPatched(SetFile left, String target) throws Exception {
+    Path before = Files.createLink(host.directory.resolve(target), cached(SetFiles.nameOf(left)));
+    resume(target);
+    assertThat(Diffs.bytes(Extents.differences(before, home.resolve("memory")).orElseThrow()))
+        .isLessThan(RandomGuest.BYTES / 8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ext4", "xfs"})
+  void returningVmStartsFromItsExpiredVersionUntilItIsDeleted(String type) throws Exception {
+    boot(type, "returning");
+    TestAgent other = agentOn(type, name + "-second");
+    save(host, name, guest.pause(home, true) + RELEASE);
+    SetFile left = assertStored();
+    host.start();
+    runElsewhere(other, left);
+    byte[] key = tableKey(left);
+    if (type.equals("xfs")) {
+      assertPatched(left, "back");
+    } else {
+      resume("back");
+    }
+    assertThat(tableKey(assertStored())).isEqualTo(key);
+
+    save(host, name, guest.pause(home, true) + RELEASE);
+    SetFile last = assertStored();
+    runElsewhere(other, last);
+    assertThat(cached(PageTables.nameOf(last))).exists();
+    assertThat(cached(PageTables.nameOf(left))).doesNotExist();
+    node.run("vm", "delete", name, "--force");
+    soon(
+        () ->
+            assertThat(SetFiles.derivedNames(last))
+                .noneMatch(file -> Files.exists(cached(new Sha256(file)))));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void restoredCheckpointIsMadeFromALaterVersionUnlessThatIsDamaged(boolean damaged)
+      throws Exception {
+    boot("xfs", "restored-" + damaged);
+    save(host, name, guest.pause(home, true) + ", 'checkpoint': 'early'");
+    byte[] early = guest.memory.clone();
+    save(host, name, guest.pause(home, true) + RELEASE);
+    SetFile later = assertStored();
+    host = agentOn("xfs", name + "-second");
+    resume("later");
+    ok(call(host, "Release", name, ""));
+    assertStored();
+    ok(call(host, "Restore", name, ", 'checkpoint': 'early'"));
+    System.arraycopy(early, 0, guest.memory, 0, early.length);
+    if (damaged) {
+      flip(cached(SetFiles.nameOf(later)), 5);
+      resume("restored");
+    } else {
+      assertPatched(later, "restored");
+    }
+  }
+
+  @Test
   void smallPatchedCloneHasItsCrcAndNoDamageOfItsBase() throws Exception {
     String tiny = System.clearProperty(PackSizes.SMALL_PROPERTY);
     try {

@@ -1,17 +1,18 @@
 package dev.assetmanagerd.simulation;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import dev.assetmanagerd.vm.v1.DeleteVmRequest;
-import dev.assetmanagerd.vm.v1.CreateVmRequest;
-import dev.assetmanagerd.base.DurableFiles;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.io.IOException;
-import java.util.List;
-import dev.assetmanagerd.simulation.Script.Step;
 import static dev.assetmanagerd.simulation.VmCalls.saving;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.simulation.Script.Step;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
 
 /** A VM comes back to a host that has another version of its files. Each step has its own VM. */
 record ReturnSteps(Script script, VmLife vm) {
@@ -48,7 +49,8 @@ record ReturnSteps(Script script, VmLife vm) {
     visit(life, away, SAVES_AWAY);
     visit(life, home, 2);
     String earlier = life.oracle.retained().get(0);
-    life.oracle.newHead(life.calls.restore(vm.node, earlier).ok().getVm(), life.oracle.content(earlier));
+    life.oracle.newHead(
+        life.calls.restore(vm.node, earlier).ok().getVm(), life.oracle.content(earlier));
     visit(life, away, 1);
     visit(life, home, 1);
   }
@@ -59,7 +61,8 @@ record ReturnSteps(Script script, VmLife vm) {
     SimulatedHost host = vm.anyHost();
     visit(template, host, 1);
     for (int i = 0; i < 2; i++) {
-      VmLife fork = new VmLife(script, host.root, vm.node, vm.calls.name() + "-sibling", MEMORY_PAGES);
+      VmLife fork =
+          new VmLife(script, host.root, vm.node, vm.calls.name() + "-sibling", MEMORY_PAGES);
       var request = CreateVmRequest.newBuilder().setFrom("vm:" + template.calls.name());
       fork.oracle = new VmOracle(1);
       fork.oracle.newHead(fork.calls.create(vm.node, request).ok().getVm(), template.oracle.last());
@@ -74,13 +77,17 @@ record ReturnSteps(Script script, VmLife vm) {
     SimulatedHost home = vm.anyHost();
     visit(life, home, 2);
     // Pages are random, so compression leaves them as they are.
-    List<String> samples = life.oracle.last().files().get(Moment.MEMORY).data().values().stream()
-        .map(page -> page.substring(0, 16).toString(ISO_8859_1)).filter(sample -> sample.chars().distinct().count() > 1).toList();
+    List<String> samples =
+        life.oracle.last().files().get(Moment.MEMORY).data().values().stream()
+            .map(page -> page.substring(0, 16).toString(ISO_8859_1))
+            .filter(sample -> sample.chars().distinct().count() > 1)
+            .toList();
     assertThat(hasCached(home, samples)).as("the search finds the VM").isTrue();
     visit(life, vm.otherThan(home), SAVES_AWAY);
     life.calls.delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
     for (SimulatedHost host : vm.hosts) {
-      Script.await("the cache of " + host.id() + " has nothing of the VM", () -> !hasCached(host, samples));
+      Script.await(
+          "the cache of " + host.id() + " has nothing of the VM", () -> !hasCached(host, samples));
     }
     life.create(VmOracle.DEFAULT_KEEP);
     visit(life, home, 1);

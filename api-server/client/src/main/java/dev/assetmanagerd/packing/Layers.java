@@ -235,7 +235,10 @@ public final class Layers {
       SegmentLoop.run(
           Optional.empty(),
           changes,
-          (number, space) -> { out.write(number, space.after, space.covered); return () -> true; });
+          (number, space) -> {
+            out.write(number, space.after, space.covered);
+            return () -> true;
+          });
     }
   }
 
@@ -245,8 +248,11 @@ public final class Layers {
         this,
         (number, space) -> {
           Checksums.Part part = sums.measure(number, space.after);
-          if (out != null) { out.write(number, space.after, space.covered); }
-return () -> { sums.add(part);
+          if (out != null) {
+            out.write(number, space.after, space.covered);
+          }
+          return () -> {
+            sums.add(part);
             return true;
           };
         });

@@ -16,9 +16,9 @@ public final class PackSizes {
   private static final long MAX_PIECE_BYTES = 4L << 30;
 
   /** Each piece is uploaded on a connection of its own. */
-private static final int PIECES_PER_LAYER = 8;
+  private static final int PIECES_PER_LAYER = 8;
 
-private PackSizes() {}
+  private PackSizes() {}
 
   private static long smallBytes() {
     return Long.getLong(SMALL_PROPERTY, 1 << 20);
@@ -42,20 +42,24 @@ private PackSizes() {}
   }
 
   /**
- * The size of the pieces of one layer. A layer of medium size is split too, if the file has enough members to spare for all its generations.
- *
- * @param pageBytes an upper limit of the layer's pages, before compression
- */
-public static long pieceBytes(List<SetFile> set, long pageBytes, long spareMembers) {
-  long pieces = Math.max(1, Math.min(PIECES_PER_LAYER, spareMembers / LayerStack.MAX_GENERATIONS));
-  return Math.min(pieceBytes(set), Math.max(usualPieceBytes() / PIECES_PER_LAYER, Packs.maxBytes(pageBytes) / pieces));
-}
+   * The size of the pieces of one layer. A layer of medium size is split too, if the file has
+   * enough members to spare for all its generations.
+   *
+   * @param pageBytes an upper limit of the layer's pages, before compression
+   */
+  public static long pieceBytes(List<SetFile> set, long pageBytes, long spareMembers) {
+    long pieces =
+        Math.max(1, Math.min(PIECES_PER_LAYER, spareMembers / LayerStack.MAX_GENERATIONS));
+    return Math.min(
+        pieceBytes(set),
+        Math.max(usualPieceBytes() / PIECES_PER_LAYER, Packs.maxBytes(pageBytes) / pieces));
+  }
 
-private static long usualPieceBytes() {
-  return Long.getLong(PIECE_PROPERTY, 128 << 20);
-}
+  private static long usualPieceBytes() {
+    return Long.getLong(PIECE_PROPERTY, 128 << 20);
+  }
 
-/** A file's share of the layers that its set may have. */
+  /** A file's share of the layers that its set may have. */
   public static long maxLayers(long sizeBytes, List<SetFile> set) {
     int half = Manifests.MAX_LAYERS / 2;
     return half / set.size() + half * sizeBytes / Math.max(1, totalBytes(set));

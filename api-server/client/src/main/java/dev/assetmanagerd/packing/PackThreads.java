@@ -1,20 +1,25 @@
 package dev.assetmanagerd.packing;
 
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.Queue;
-import java.util.ArrayDeque;
-import java.io.IOException;
-import io.grpc.Context;
 import dev.assetmanagerd.base.Threads;
+import io.grpc.Context;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.ThreadPoolExecutor;
 
 /**
- * The threads that hash, compress and expand for all files of a process, so that their buffers do not grow with the number of callers. While a guest waits, background work gets only a quarter of them. It never stops, because the guest may be waiting for the space that an upload frees. Thread-safe.
+ * The threads that hash, compress and expand for all files of a process, so that their buffers do
+ * not grow with the number of callers. While a guest waits, background work gets only a quarter of
+ * them. It never stops, because the guest may be waiting for the space that an upload frees.
+ * Thread-safe.
  */
 public final class PackThreads {
-  public static final PackThreads SHARED = new PackThreads(Runtime.getRuntime().availableProcessors(), Runtime.getRuntime().maxMemory());
+  public static final PackThreads SHARED =
+      new PackThreads(Runtime.getRuntime().availableProcessors(), Runtime.getRuntime().maxMemory());
 
   private static final long HEAP_BYTES_PER_THREAD = 4L * Segments.BYTES;
-  private static final Context.Key<Boolean> BACKGROUND = Context.keyWithDefault("background-packing", false);
+  private static final Context.Key<Boolean> BACKGROUND =
+      Context.keyWithDefault("background-packing", false);
 
   /** Work that reads or writes files. */
   public interface Job<T> {
@@ -39,7 +44,8 @@ public final class PackThreads {
   /**
    * Sets the number of threads. Their buffers never take more than a quarter of the heap.
    *
-   * @param threads 0 for half of the cores. Small hosts get more, because threads also wait for the disk
+   * @param threads 0 for half of the cores. Small hosts get more, because threads also wait for the
+   *     disk
    */
   public synchronized void setLimit(int threads) {
     int wanted = threads > 0 ? threads : Math.max(cores / 2, Math.min(8, 2 * cores));

@@ -133,23 +133,27 @@ public record PageScan(Layers source, Optional<PageTable> known, Optional<Path> 
    * Writes the file and verifies it, but does not flush it. It writes at most the expected {@code
    * data_bytes}. After a failure, the caller deletes the target.
    */
-public Result expand(SetFile expected, Path target) throws IOException {
-  Preconditions.checkState(!source.isPartial(), "pages would be missing");
-  return write(expected, target, /* patches= */ false);
-}
+  public Result expand(SetFile expected, Path target) throws IOException {
+    Preconditions.checkState(!source.isPartial(), "pages would be missing");
+    return write(expected, target, /* patches= */ false);
+  }
 
-/** Like {@link #expand}, but writes only the changed pages, into a copy of the earlier version. */
-public Result patch(SetFile expected, Path copy) throws IOException {
-  return write(expected, copy, /* patches= */ true);
-}
+  /**
+   * Like {@link #expand}, but writes only the changed pages, into a copy of the earlier version.
+   */
+  public Result patch(SetFile expected, Path copy) throws IOException {
+    return write(expected, copy, /* patches= */ true);
+  }
 
-private Result write(SetFile expected, Path target, boolean patches) throws IOException {
-  Pack pack = expected.getPack();
-  try (PageWriter out = new PageWriter(target, source, patches, pack.getDataBytes())) {
-    Result result = run((number, space, update) -> {
-      out.write(number, space.after, patches ? update.changed() : update.row().present);
-      return () -> true;
-    });
+  private Result write(SetFile expected, Path target, boolean patches) throws IOException {
+    Pack pack = expected.getPack();
+    try (PageWriter out = new PageWriter(target, source, patches, pack.getDataBytes())) {
+      Result result =
+          run(
+              (number, space, update) -> {
+                out.write(number, space.after, patches ? update.changed() : update.row().present);
+                return () -> true;
+              });
       if (!result.digest().equals(pack.getTreeDigest())
           || result.dataBytes() != pack.getDataBytes()
           || source.sizeBytes() != expected.getSizeBytes()) {

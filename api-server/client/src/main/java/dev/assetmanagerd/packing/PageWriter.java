@@ -12,7 +12,8 @@ import java.util.BitSet;
 import java.util.concurrent.Semaphore;
 
 /**
- * Writes pages at their offsets in a plain file, and makes holes of those that are zeros. Thread-safe.
+ * Writes pages at their offsets in a plain file, and makes holes of those that are zeros.
+ * Thread-safe.
  */
 final class PageWriter implements Closeable {
   /** A burst of resumes ends sooner for most if the large files are written a few at a time. */
@@ -25,14 +26,16 @@ final class PageWriter implements Closeable {
   private final RandomAccessFile out;
   private final EarlyFlush flush;
   private final Layers source;
-private final boolean patches;
+  private final boolean patches;
   private final long maxDataBytes;
   private final boolean large;
   private long dataBytes;
 
-  /** @param patches whether the file has an earlier version. Otherwise it is emptied */
-PageWriter(Path path, Layers source, boolean patches, long maxDataBytes) throws IOException {
-this.patches = patches;
+  /**
+   * @param patches whether the file has an earlier version. Otherwise it is emptied
+   */
+  PageWriter(Path path, Layers source, boolean patches, long maxDataBytes) throws IOException {
+    this.patches = patches;
     this.path = path;
     this.source = source;
     this.maxDataBytes = maxDataBytes;
@@ -54,7 +57,7 @@ this.patches = patches;
   }
 
   /** Synchronized, because concurrent writers of one file would only spin on a kernel lock. */
-synchronized void write(long number, byte[] segment, BitSet pages) throws IOException {
+  synchronized void write(long number, byte[] segment, BitSet pages) throws IOException {
     long origin = number * Segments.BYTES;
     int length = (int) Math.min(Segments.BYTES, source.sizeBytes() - origin);
     int first = pages.nextSetBit(0);

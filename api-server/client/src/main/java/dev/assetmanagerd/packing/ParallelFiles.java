@@ -1,25 +1,27 @@
 package dev.assetmanagerd.packing;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.Queue;
-import java.util.Collection;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.ArrayList;
-import java.util.List;
-import java.io.IOException;
-import io.grpc.Context;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
+import io.grpc.Context;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Works on several files of a save at once. The caller's thread takes part, so a save never waits for a thread. All callers of one object share as many further threads as there are {@link PackThreads}, which bounds their buffers. Thread-safe.
+ * Works on several files of a save at once. The caller's thread takes part, so a save never waits
+ * for a thread. All callers of one object share as many further threads as there are {@link
+ * PackThreads}, which bounds their buffers. Thread-safe.
  */
 public final class ParallelFiles {
   /** The work on one file. It runs in the caller's context. */
@@ -30,7 +32,8 @@ public final class ParallelFiles {
   private final AtomicInteger extraThreads = new AtomicInteger();
 
   /**
-   * Returns the results in the order of the names. After a failure or an interrupt, it starts no further task and waits for the running ones, so the caller can then delete what they wrote.
+   * Returns the results in the order of the names. After a failure or an interrupt, it starts no
+   * further task and waits for the running ones, so the caller can then delete what they wrote.
    */
   public <T> Map<String, T> map(Collection<String> names, Task<T> task) throws IOException {
     Batch<T> batch = new Batch<>(names, task);
@@ -38,7 +41,9 @@ public final class ParallelFiles {
     int extra = acquire(names.size() - 1);
     try {
       for (int i = 0; i < extra; i++) {
-        threads.add(Threads.start(Thread.currentThread().getName() + "-file", Context.current().wrap(batch)));
+        threads.add(
+            Threads.start(
+                Thread.currentThread().getName() + "-file", Context.current().wrap(batch)));
       }
       batch.run();
       for (Thread thread : threads) {
@@ -61,7 +66,8 @@ public final class ParallelFiles {
   }
 
   private synchronized int acquire(int wanted) {
-    int granted = Math.max(0, Math.min(wanted, PackThreads.SHARED.count() - 1 - extraThreads.get()));
+    int granted =
+        Math.max(0, Math.min(wanted, PackThreads.SHARED.count() - 1 - extraThreads.get()));
     extraThreads.addAndGet(granted);
     return granted;
   }

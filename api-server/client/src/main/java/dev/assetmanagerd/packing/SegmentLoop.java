@@ -3,19 +3,15 @@ package dev.assetmanagerd.packing;
 import com.google.common.collect.Iterables;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.base.Threads;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Goes through the segments of a file on several {@link PackThreads}.
- */
+/** Goes through the segments of a file on several {@link PackThreads}. */
 final class SegmentLoop {
   private static final PackThreads THREADS = PackThreads.SHARED;
 
@@ -59,7 +55,7 @@ final class SegmentLoop {
   private final boolean afterBuildsOnBefore;
   private final long count;
   private final Work work;
-private final boolean background = PackThreads.isBackground();
+  private final boolean background = PackThreads.isBackground();
   private final Semaphore endedLanes = new Semaphore(0);
 
   // This object's lock guards these.
@@ -89,15 +85,19 @@ private final boolean background = PackThreads.isBackground();
 
   private void run() throws IOException {
     int lanes = (int) Math.max(1, Math.min(THREADS.perFile(), count));
-for (int i = 0; i < lanes; i++) { THREADS.execute(this::step, background); }
-int guests = background ? 0 : 1;
-THREADS.addGuests(guests);
-try {
+    for (int i = 0; i < lanes; i++) {
+      THREADS.execute(this::step, background);
+    }
+    int guests = background ? 0 : 1;
+    THREADS.addGuests(guests);
+    try {
       endedLanes.acquire(lanes);
     } catch (InterruptedException e) {
       stop(Await.interrupted("for the segments of a file", e));
       endedLanes.acquireUninterruptibly(lanes); // they still use the files
-    } finally { THREADS.addGuests(-guests); }
+    } finally {
+      THREADS.addGuests(-guests);
+    }
     synchronized (this) {
       if (failure != null) {
         throw Await.asIoOrThrow(failure);

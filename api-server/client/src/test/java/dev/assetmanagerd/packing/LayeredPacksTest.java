@@ -1,6 +1,5 @@
 package dev.assetmanagerd.packing;
 
-import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,6 +10,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
@@ -92,63 +92,74 @@ class LayeredPacksTest {
   }
 
   /** The versions form a tree, as those of restored checkpoints and sibling forks do. */
-@Test
-void anyVersionIsMadeExactlyFromAnyOtherOrRejected() throws IOException {
-  record Version(byte[] bytes, LayerStack stack, Optional<PageTable> table, List<Path> members) {}
-  Random random = new Random(Long.getLong("shortcuts.seed", 1));
-  List<Version> versions = new ArrayList<>();
-  Version parent = new Version(new byte[8 * PAGE + 1], LayerStack.EMPTY, Optional.empty(), List.of());
-  while (versions.size() < 16) {
-    byte[] bytes = Arrays.copyOf(parent.bytes(), parent.bytes().length + (random.nextInt(4) == 0 ? 3000 : 0));
-    for (int i = 0; i < 3; i++) {
-      int at = random.nextInt(bytes.length) / PAGE * PAGE;
-      Arrays.fill(bytes, at, Math.min(bytes.length, at + PAGE), (byte) random.nextInt(4));
+  @Test
+  void anyVersionIsMadeExactlyFromAnyOtherOrRejected() throws IOException {
+    @SuppressWarnings("ArrayRecordComponent") // versions are never compared
+    record Version(byte[] bytes, LayerStack stack, Optional<PageTable> table, List<Path> members) {}
+    Random random = new Random(Long.getLong("shortcuts.seed", 1));
+    List<Version> versions = new ArrayList<>();
+    Version parent =
+        new Version(new byte[8 * PAGE + 1], LayerStack.EMPTY, Optional.empty(), List.of());
+    while (versions.size() < 16) {
+      byte[] bytes =
+          Arrays.copyOf(
+              parent.bytes(), parent.bytes().length + (random.nextInt(4) == 0 ? 3000 : 0));
+      for (int i = 0; i < 3; i++) {
+        int at = random.nextInt(bytes.length) / PAGE * PAGE;
+        Arrays.fill(bytes, at, Math.min(bytes.length, at + PAGE), (byte) random.nextInt(4));
+      }
+      LayerWriter.Written layer = write(bytes, parent.stack(), parent.table());
+      List<Path> members = new ArrayList<>(parent.members());
+      members.add(0, layer.pieces().get(0).path());
+      versions.add(new Version(bytes, layer.stack(), Optional.of(table(layer.file())), members));
+      parent = versions.get(random.nextInt(versions.size()));
     }
-    LayerWriter.Written layer = write(bytes, parent.stack(), parent.table());
-    List<Path> members = new ArrayList<>(parent.members());
-    members.add(0, layer.pieces().get(0).path());
-    versions.add(new Version(bytes, layer.stack(), Optional.of(table(layer.file())), members));
-    parent = versions.get(random.nextInt(versions.size()));
-  }
 
-  int rejected = 0;
-  for (Version wanted : versions) {
-    SetFile file = Packs.describe(wanted.members().get(0));
-    for (Version had : versions) {
-      if (had.bytes().length > wanted.bytes().length) { continue; }
-      PageScan whole = new PageScan(Layers.ofPack(wanted.members()), had.table(), Optional.of(newPath()));
-      Path target = newPath();
-      PageTable derived = table(whole.expand(file, target));
-      assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
-      assertThat(PageScan.changes(Layers.of(target), derived).ranges()).isEmpty();
-      whole.patch(file, Files.write(target, had.bytes()));
-      assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
-
-      List<Path> upper = wanted.members().stream().filter(member -> !had.members().contains(member)).toList();
-      try {
-        if (!upper.isEmpty()) {
-          new PageScan(Layers.unchanged().withPacks(upper), had.table(), Optional.empty()).patch(file, Files.write(target, had.bytes()));
-          assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
+    int rejected = 0;
+    for (Version wanted : versions) {
+      SetFile file = Packs.describe(wanted.members().get(0));
+      for (Version had : versions) {
+        if (had.bytes().length > wanted.bytes().length) {
+          continue;
         }
-      } catch (BadPackException e) {
-        assertThat(wanted.members()).as("an ancestor always fits").doesNotContain(had.members().get(0));
-        rejected++;
+        PageScan whole =
+            new PageScan(Layers.ofPack(wanted.members()), had.table(), Optional.of(newPath()));
+        Path target = newPath();
+        PageTable derived = table(whole.expand(file, target));
+        assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
+        assertThat(PageScan.changes(Layers.of(target), derived).ranges()).isEmpty();
+        whole.patch(file, Files.write(target, had.bytes()));
+        assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
+
+        List<Path> upper =
+            wanted.members().stream().filter(member -> !had.members().contains(member)).toList();
+        try {
+          if (!upper.isEmpty()) {
+            new PageScan(Layers.unchanged().withPacks(upper), had.table(), Optional.empty())
+                .patch(file, Files.write(target, had.bytes()));
+            assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
+          }
+        } catch (BadPackException e) {
+          assertThat(wanted.members())
+              .as("an ancestor always fits")
+              .doesNotContain(had.members().get(0));
+          rejected++;
+        }
       }
     }
+    assertThat(rejected).isPositive();
   }
-  assertThat(rejected).isPositive();
-}
 
-@Test
-void mediumLayersAreSplitOnlyWhileMembersAreSpare() {
-  List<SetFile> set = List.of(SetFile.newBuilder().setSizeBytes(4L << 30).build());
-  assertThat(PackSizes.pieceBytes(set, 96 << 20, 200) >> 20).isEqualTo(16);
-  assertThat(PackSizes.pieceBytes(set, 512 << 20, 200) >> 20).isEqualTo(66);
-  assertThat(PackSizes.pieceBytes(set, 3L << 30, 200) >> 20).isEqualTo(128);
-  assertThat(PackSizes.pieceBytes(set, 96 << 20, 20)).isEqualTo(Packs.maxBytes(96 << 20));
-}
+  @Test
+  void mediumLayersAreSplitOnlyWhileMembersAreSpare() {
+    List<SetFile> set = List.of(SetFile.newBuilder().setSizeBytes(4L << 30).build());
+    assertThat(PackSizes.pieceBytes(set, 96 << 20, 200) >> 20).isEqualTo(16);
+    assertThat(PackSizes.pieceBytes(set, 512 << 20, 200) >> 20).isEqualTo(66);
+    assertThat(PackSizes.pieceBytes(set, 3L << 30, 200) >> 20).isEqualTo(128);
+    assertThat(PackSizes.pieceBytes(set, 96 << 20, 20)).isEqualTo(Packs.maxBytes(96 << 20));
+  }
 
-@Test
+  @Test
   void damagedLayerIsRejectedOrStillRight() throws IOException {
     byte[] bytes = new byte[3 * PAGE];
     bytes[5] = bytes[9000] = 1;

@@ -1,27 +1,35 @@
 package dev.assetmanagerd.packing;
 
-import java.util.concurrent.Future;
-import dev.assetmanagerd.base.Threads;
-import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.io.IOException;
-import java.util.List;
-import java.time.Duration;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import dev.assetmanagerd.base.Await;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class PackThreadsTest {
   private static final Duration PATIENCE = Duration.ofMinutes(1);
 
   @ParameterizedTest
-  @CsvSource({"2, 256, 0, 4, 2", "8, 256, 0, 8, 6", "24, 256, 0, 12, 9", "64, 256, 0, 16, 12", "64, 1024, 0, 32, 24", "64, 256, 1, 1, 1", "64, 256, 200, 16, 12"})
-  void threadsFollowTheCoresTheOptionAndTheHeap(int cores, long heapMib, int option, int all, int perFile) {
+  @CsvSource({
+    "2, 256, 0, 4, 2",
+    "8, 256, 0, 8, 6",
+    "24, 256, 0, 12, 9",
+    "64, 256, 0, 16, 12",
+    "64, 1024, 0, 32, 24",
+    "64, 256, 1, 1, 1",
+    "64, 256, 200, 16, 12"
+  })
+  void threadsFollowTheCoresTheOptionAndTheHeap(
+      int cores, long heapMib, int option, int all, int perFile) {
     PackThreads threads = new PackThreads(cores, heapMib << 20);
     threads.setLimit(option);
     assertThat(List.of(threads.count(), threads.perFile())).containsExactly(all, perFile);
@@ -35,7 +43,13 @@ class PackThreadsTest {
     CountDownLatch together = new CountDownLatch(8);
     threads.addGuests(1);
     for (int i = 0; i < 8; i++) {
-      threads.execute(() -> { packing.countDown(); together.countDown(); endOfPacking.acquireUninterruptibly(); }, /* background= */ true);
+      threads.execute(
+          () -> {
+            packing.countDown();
+            together.countDown();
+            endOfPacking.acquireUninterruptibly();
+          },
+          /* background= */ true);
     }
     for (int i = 0; i < 6; i++) {
       threads.execute(() -> meet(together), /* background= */ false);
@@ -58,7 +72,15 @@ class PackThreadsTest {
     ParallelFiles files = new ParallelFiles();
     for (int round = 0; round <= PackThreads.SHARED.count(); round++) {
       CountDownLatch both = new CountDownLatch(2);
-      Map<String, Boolean> results = PackThreads.inBackground(() -> files.map(List.of("memory", "disk"), name -> { meet(both); return PackThreads.isBackground(); }));
+      Map<String, Boolean> results =
+          PackThreads.inBackground(
+              () ->
+                  files.map(
+                      List.of("memory", "disk"),
+                      name -> {
+                        meet(both);
+                        return PackThreads.isBackground();
+                      }));
       assertThat(results).containsExactly(Map.entry("memory", true), Map.entry("disk", true));
     }
   }
@@ -68,16 +90,18 @@ class PackThreadsTest {
     Thread caller = Thread.currentThread();
     CountDownLatch both = new CountDownLatch(2);
     AtomicBoolean ended = new AtomicBoolean();
-    ParallelFiles.Task<String> task = name -> {
-      meet(both);
-      if (Thread.currentThread().equals(caller)) {
-        caller.interrupt();
-        throw new IOException("disk full");
-      }
-      ended.set(!Await.pause(PATIENCE));
-      return name;
-    };
-    assertThatThrownBy(() -> new ParallelFiles().map(List.of("memory", "disk"), task)).hasMessage("disk full");
+    ParallelFiles.Task<String> task =
+        name -> {
+          meet(both);
+          if (Thread.currentThread().equals(caller)) {
+            caller.interrupt();
+            throw new IOException("disk full");
+          }
+          ended.set(!Await.pause(PATIENCE));
+          return name;
+        };
+    assertThatThrownBy(() -> new ParallelFiles().map(List.of("memory", "disk"), task))
+        .hasMessage("disk full");
     assertThat(Thread.interrupted()).isTrue();
     assertThat(ended).isTrue();
   }

@@ -54,11 +54,12 @@ public final class AgentOptions {
           .help("How many saves the agent uploads at once, from 1 to 64.");
 
   public static final Option<Integer> PACK_THREADS =
- ALL.add("PACK_THREADS", OptionTypes.integer(0, 256), "0")
-   .help("How many threads compress and expand saves, at most one per 16 MiB of heap. "
-   + "`0`: half the cores, but up to 8 on small hosts.");
+      ALL.add("PACK_THREADS", OptionTypes.integer(0, 256), "0")
+          .help(
+              "How many threads compress and expand saves, at most one per 16 MiB of heap. "
+                  + "`0`: half the cores, but up to 8 on small hosts.");
 
-public static final Option<Duration> STOP_UPLOAD_TIME =
+  public static final Option<Duration> STOP_UPLOAD_TIME =
       ALL.add("STOP_UPLOAD_TIME", OptionTypes.DURATION_OR_ZERO, "1m")
           .help(
               "How long a stopping agent continues to upload pending saves. A restart or a "

@@ -1,17 +1,15 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import com.google.common.base.Stopwatch;
+import com.google.common.collect.Sets;
 import com.google.common.io.Closer;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.ClusterOptions;
-import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.Relay;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -37,6 +35,10 @@ final class LargeVmBench implements Callable<Integer> {
   /** A group of rows that share their VMs and hosts. */
   enum Case {
     LIFE,
+    MOVE,
+    RETURNS,
+    THROTTLED,
+    FINGERPRINTS,
     FORKS,
     HISTORY,
     DRAIN,
@@ -45,14 +47,13 @@ final class LargeVmBench implements Callable<Integer> {
 
   enum Side {
     NEW,
-    OLD,
-    TAR
+    OLD
   }
 
   @Option(names = "--cases", split = ",", description = "The groups of rows.")
   private Set<Case> cases = EnumSet.allOf(Case.class);
 
-  @Option(names = "--sides", split = ",", description = "What to compare. OLD needs --old.")
+  @Option(names = "--sides", split = ",", description = "The builds to measure. OLD needs --old.")
   private Set<Side> sides = EnumSet.allOf(Side.class);
 
   @Option(names = "--old", description = "The absolute path of a built, older source tree.")
@@ -60,6 +61,20 @@ final class LargeVmBench implements Callable<Integer> {
 
   @Option(names = "--life-mib", split = ",", description = "The data of the VMs in LIFE.")
   private List<Integer> lifeMib = new ArrayList<>(List.of(24, 3072));
+
+  @Option(names = "--move-mib", description = "The data of the VMs in MOVE and RETURNS.")
+  private int moveMib = 3072;
+
+  @Option(names = "--returns", description = "How often the VM returns in RETURNS.")
+  private int returns = 20;
+
+  @Option(
+      names = "--throttled-mib",
+      description = "The incompressible data in THROTTLED, which needs rclone or s5cmd.")
+  private int throttledMib = 576;
+
+  @Option(names = "--connection-mb", description = "The MB/s of each S3 connection in THROTTLED.")
+  private int connectionMb = 5;
 
   @Option(names = "--fork-mib", description = "The data of the template in FORKS.")
   private int forkMib = 300;
@@ -73,6 +88,9 @@ final class LargeVmBench implements Callable<Integer> {
   @Option(names = "--drain-vms", description = "The concurrent saves in DRAIN.")
   private int drainVms = 100;
 
+  @Option(names = "--drain-mib", description = "The diff of each save in DRAIN.")
+  private int drainMib = 128;
+
   @Option(names = "--huge-mib", description = "The incompressible data in HUGE, up to 10240.")
   private int hugeMib = 5200;
 
@@ -81,6 +99,7 @@ final class LargeVmBench implements Callable<Integer> {
 
   private final Report report;
   private final Path directory;
+  private final List<String> summary = new ArrayList<>();
   private boolean failed;
 
   private LargeVmBench(Report report, Path directory) {
@@ -94,6 +113,9 @@ final class LargeVmBench implements Callable<Integer> {
     if (quick) {
       bench.lifeMib = new ArrayList<>(List.of(96));
       bench.forkMib = 12;
+      bench.moveMib = 96;
+      bench.returns = 5;
+      bench.throttledMib = 40;
       bench.historyMib = 8;
       bench.saves = 8;
       bench.drainVms = 2;
@@ -111,41 +133,56 @@ final class LargeVmBench implements Callable<Integer> {
         "Sizes are a VM's data. The rows marked ext4 run on %s.",
         Files.getFileStore(Files.createDirectories(directory)).type());
     report.tableHeader(Stream.concat(Stream.of("case", "side"), Cost.COLUMNS.stream()).toList());
+    URI minio = RealServer.MINIO.shared().endpoint();
+    playAll(Sets.difference(cases, Set.of(Case.THROTTLED)), minio);
+    // The other cases bypass the relay, because it takes CPU time.
+    try (Relay relay = Relay.to(minio.getPort())) {
+      relay.throttle(connectionMb * 1_000_000L);
+      playAll(
+          Sets.intersection(cases, Set.of(Case.THROTTLED)),
+          URI.create("http://" + relay.address()));
+    }
+    report.line("");
+    summary.forEach(sentence -> report.line("- %s", sentence));
+    return failed ? 1 : 0;
+  }
+
+  private void playAll(Set<Case> some, URI store) throws Exception {
+    if (some.isEmpty()) {
+      return;
+    }
     try (VmFleet current =
             sides.contains(Side.NEW)
-                ? start("new", System.getProperty("bench.launcher.new"))
+                ? start("new", System.getProperty("bench.launcher.new"), store)
                 : null;
         VmFleet old =
             sides.contains(Side.OLD) && oldTree != null
-                ? start("old", oldTree + "/assetmanagerd")
+                ? start("old", oldTree + "/assetmanagerd", store)
                 : null) {
-      for (Case chosen : cases) {
-        Map<Side, LargeVmCases> builds = new EnumMap<>(Side.class);
+      for (Case chosen : some) {
+        Map<Side, VmFleet> builds = new EnumMap<>(Side.class);
         if (current != null) {
-          builds.put(Side.NEW, rows(Side.NEW, current));
+          builds.put(Side.NEW, current);
         }
         if (old != null && chosen != Case.DRAIN && chosen != Case.HUGE) {
-          builds.put(Side.OLD, rows(Side.OLD, old));
+          builds.put(Side.OLD, old);
         }
         if (chosen == Case.LIFE) {
           lifeInTurns(builds);
         } else {
-          builds.forEach((side, rows) -> attempt(chosen, side, () -> play(chosen, side, rows)));
-        }
-        if (sides.contains(Side.TAR) && chosen == Case.LIFE) {
-          attempt(chosen, Side.TAR, this::tar);
+          builds.forEach(
+              (side, fleet) -> attempt(chosen, side, () -> play(chosen, side, fleet, store)));
         }
       }
     }
-    return failed ? 1 : 0;
   }
 
-  private VmFleet start(String name, String launcher) throws Exception {
+  private VmFleet start(String name, String launcher, URI store) throws Exception {
     ClusterOptions node =
-        ClusterOptions.of(1, directory.resolve(name))
+        ClusterOptions.of(1, directory.resolve(name + "-" + store.getPort()))
             .with("UNDELETE_WINDOW", "24h")
             .with("S3_DIRECT_HOSTS", Boolean.toString(!throughNode));
-    VmFleet fleet = new VmFleet(node, RealServer.MINIO.shared().endpoint(), launcher);
+    VmFleet fleet = new VmFleet(node, store, launcher);
     SyntheticVm.createImage(fleet);
     return fleet;
   }
@@ -164,19 +201,19 @@ final class LargeVmBench implements Callable<Integer> {
   }
 
   private LargeVmCases rows(Side side, VmFleet fleet) {
-    return new LargeVmCases(fleet, (name, rounds) -> print(name, side, rounds));
+    return new LargeVmCases(fleet, (name, rounds) -> print(name, side.name(), rounds));
   }
 
   /** The builds alternate in each round, and in going first, so that other load affects both. */
-  private void lifeInTurns(Map<Side, LargeVmCases> builds) throws IOException {
+  private void lifeInTurns(Map<Side, VmFleet> builds) throws IOException {
     try (Closer open = Closer.create()) {
       List<Map.Entry<Side, LargeVmCases.Life>> turns = new ArrayList<>();
       builds.forEach(
-          (side, rows) ->
+          (side, fleet) ->
               attempt(
                   Case.LIFE,
                   side,
-                  () -> turns.add(Map.entry(side, open.register(rows.new Life())))));
+                  () -> turns.add(Map.entry(side, open.register(rows(side, fleet).new Life())))));
       for (int mib : lifeMib) {
         int rounds = LargeVmCases.rounds(mib);
         for (int round : IntStream.range(0, rounds).toArray()) {
@@ -195,61 +232,35 @@ final class LargeVmBench implements Callable<Integer> {
     }
   }
 
-  private void play(Case chosen, Side side, LargeVmCases rows) throws Exception {
+  private void play(Case chosen, Side side, VmFleet fleet, URI store) throws Exception {
+    LargeVmCases rows = rows(side, fleet);
+    MoveCases moves =
+        new MoveCases(
+            fleet,
+            (name, rounds) -> print(name, side.name(), rounds),
+            (name, rounds) -> print(name, "TOOLS", rounds),
+            sentence -> summary.add(side + ", " + sentence));
     switch (chosen) {
+      case MOVE -> moves.move(moveMib);
+      case RETURNS -> moves.returns(moveMib, returns);
+      case THROTTLED -> moves.throttled(throttledMib, store);
+      case FINGERPRINTS -> {
+        try (MeteredHost host = MeteredHost.onExt4(fleet)) {
+          summary.add(side + ", " + FingerprintBench.compare(host));
+        }
+      }
       case LIFE -> throw new IllegalArgumentException("LIFE runs for all builds together");
       case FORKS -> rows.forks(forkMib);
       case HISTORY ->
           rows.history(
               historyMib, side == Side.OLD ? Math.min(saves, LargeVmCases.EARLY_SAVES) : saves);
-      case DRAIN -> rows.drain(drainVms);
+      case DRAIN -> rows.drain(drainVms, drainMib);
       case HUGE -> rows.huge(hugeMib);
     }
   }
 
-  private void print(String name, Side side, List<Cost> rounds) {
+  private void print(String name, String side, List<Cost> rounds) {
     String title = rounds.size() == 1 ? name : name + " (median of " + rounds.size() + ")";
-    report.row(Stream.concat(Stream.of(title, side.name()), Cost.cells(rounds).stream()).toList());
-  }
-
-  /** The baseline stores everything each time, so one row stands for all saves. */
-  private void tar() throws Exception {
-    S3Server minio = RealServer.MINIO.shared();
-    String curl =
-        "curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u %s:%s %s/%s/vm"
-            .formatted(S3Server.KEY, S3Server.SECRET, minio.endpoint(), minio.newBucket());
-    for (int mib : lifeMib) {
-      Path vm = Files.createDirectories(directory.resolve("tar"));
-      GuestFile memory = new GuestFile(GuestFile.programSample(), LargeVmCases.memoryMib(mib));
-      GuestFile disk = new GuestFile(GuestFile.programSample(), SyntheticVm.DISK_MIB);
-      LargeVmCases.fill(memory, disk, mib);
-      disk.writeChanges(vm.resolve("disk"), true);
-      memory.writeAll(vm.resolve("memory"));
-      Cost save = measure(vm, "tar -cS memory disk | zstd -1 -q -o vm.zst", curl + " -T vm.zst");
-      print(mib + " MiB, ext4: any save", Side.TAR, List.of(save));
-      shell(vm, "rm memory disk vm.zst");
-      Cost resume = measure(vm, curl + " | zstd -d | tar -x; sync memory disk", "true");
-      memory.verify(vm.resolve("memory"));
-      disk.verify(vm.resolve("disk"));
-      print(mib + " MiB, ext4: any resume", Side.TAR, List.of(resume));
-      DurableFiles.deleteRecursively(vm);
-    }
-  }
-
-  private static Cost measure(Path vm, String whileGuestWaits, String afterwards)
-      throws IOException {
-    Cost.Counters before = Cost.Counters.of(ProcessHandle.current().pid());
-    Stopwatch time = Stopwatch.createStarted();
-    shell(vm, whileGuestWaits);
-    Duration waiting = time.elapsed();
-    shell(vm, afterwards);
-    return before.costSince(
-        waiting, time.elapsed(), Double.parseDouble(shell(vm, "du -sm | cut -f1")));
-  }
-
-  @CanIgnoreReturnValue
-  private static String shell(Path directory, String script) {
-    return Shell.run(
-        List.of("env", "-C", directory.toString(), "bash", "-eo", "pipefail", "-c", script));
+    report.row(Stream.concat(Stream.of(title, side), Cost.cells(rounds).stream()).toList());
   }
 }

@@ -44,19 +44,19 @@ final class LargeVmCases {
     this.table = table;
   }
 
-  static int memoryMib(int dataMib) {
+  private static int memoryMib(int dataMib) {
     return dataMib * 2 / 3;
   }
 
   /** Puts half of the data on the disk, and half into three quarters of the memory. */
-  static void fill(GuestFile memory, GuestFile disk, int dataMib) {
+  private static void fill(GuestFile memory, GuestFile disk, int dataMib) {
     memory.change(
         IntStream.range(0, memory.pages())
             .filter(page -> page % PAGES_PER_MIB < PAGES_PER_MIB * 3 / 4));
     disk.change(IntStream.range(0, dataMib / 2 * PAGES_PER_MIB));
   }
 
-  private static SyntheticVm boot(MeteredHost host, String name, int mib) throws Exception {
+  static SyntheticVm boot(MeteredHost host, String name, int mib) throws Exception {
     SyntheticVm vm = SyntheticVm.boot(host, name, GuestFile.programSample(), memoryMib(mib));
     fill(vm.memory(), vm.disk(), mib);
     return vm;
@@ -76,8 +76,12 @@ final class LargeVmCases {
   /**
    * Changes 20 MiB, or a twelfth of a small VM: half in pages of memory, half in runs on the disk.
    */
-  private SyntheticVm changed(SyntheticVm vm, int mib) {
-    int pages = Math.min(10 * PAGES_PER_MIB, mib * PAGES_PER_MIB / 24);
+  SyntheticVm changed(SyntheticVm vm, int mib) {
+    return changed(vm, mib, Math.min(10 * PAGES_PER_MIB, mib * PAGES_PER_MIB / 24));
+  }
+
+  /** Changes so many pages of the memory, and as many of the disk. */
+  SyntheticVm changed(SyntheticVm vm, int mib, int pages) {
     vm.memory().change(scattered(pages, vm.memory().pages()));
     vm.disk()
         .change(
@@ -245,7 +249,7 @@ final class LargeVmCases {
   }
 
   /** Tests the agent's heap. The pages are nearly all zeros, which keeps the packs small. */
-  void drain(int count) throws Exception {
+  void drain(int count, int diffMib) throws Exception {
     try (MeteredHost host = MeteredHost.onExt4(fleet)) {
       SyntheticVm template = SyntheticVm.boot(host, "drained", ByteBuffer.allocate(PAGE), 2048);
       template.memory().change(IntStream.of(0));
@@ -255,7 +259,7 @@ final class LargeVmCases {
       for (int i = 0; i < count; i++) {
         SyntheticVm vm = template.fork(host, "drained-" + i);
         vm.prepare(host);
-        vm.memory().change(scattered(128 * PAGES_PER_MIB, vm.memory().pages()));
+        vm.memory().change(scattered(diffMib * PAGES_PER_MIB, vm.memory().pages()));
         vm.pause(host, DIFF);
         vms.add(vm);
       }
@@ -265,7 +269,8 @@ final class LargeVmCases {
               () -> VmFleet.each(0, count, 1, i -> vms.get(i).awaitDurable(host)));
       vms.get(count - 1).measureResume(host);
       row(
-          "ext4: %d saves at once, each a scattered diff of 128 MiB in 2 GiB".formatted(count),
+          "ext4: %d saves at once, each a scattered diff of %d MiB in 2 GiB"
+              .formatted(count, diffMib),
           cost);
     }
   }

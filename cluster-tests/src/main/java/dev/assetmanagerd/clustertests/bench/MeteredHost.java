@@ -91,6 +91,11 @@ final class MeteredHost implements Closeable {
     return before.costSince(waiting, total, usedMib());
   }
 
+  List<String> commandLine() throws IOException {
+    return List.of(
+        Files.readString(Path.of("/proc/" + agent.process().pid() + "/cmdline")).split("\0"));
+  }
+
   Cost.Counters counters() throws IOException {
     return Cost.Counters.of(agent.process().pid());
   }

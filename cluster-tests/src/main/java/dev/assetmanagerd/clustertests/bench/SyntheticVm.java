@@ -109,6 +109,10 @@ record SyntheticVm(String name, GuestFile memory, GuestFile disk, GuestFile stat
   @CanIgnoreReturnValue
   Cost measureSave(MeteredHost host, Snapshot snapshot) throws Exception {
     pause(host, snapshot);
+    return measurePausedSave(host, snapshot);
+  }
+
+  Cost measurePausedSave(MeteredHost host, Snapshot snapshot) throws Exception {
     return host.measure(() -> save(host, snapshot, true), () -> awaitDurable(host));
   }
 

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.file.Defragmenter;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.Defragmenter;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseCrc;
@@ -27,7 +27,7 @@ import java.util.function.Function;
 public final class CacheRoom implements AutoCloseable {
   private static final long FEW_EXTENTS = 16_384;
   private static final long MIN_MEAN_EXTENT_BYTES = 32 << 10;
-private static final int DEFRAGMENTED_SHARE = 16;
+  private static final int DEFRAGMENTED_SHARE = 16;
 
   private final CacheFiles files;
   private final CacheContents contents;
@@ -138,28 +138,32 @@ private static final int DEFRAGMENTED_SHARE = 16;
 
   /**
    * Creates a temporary reflink for the caller to patch. Returns empty if that is unsupported, or
-   * if earlier patches have fragmented the source so much that a fresh copy is better. From half that limit on, each reflink gets a small share rewritten, so that small patches never reach it.
+   * if earlier patches have fragmented the source so much that a fresh copy is better. From half
+   * that limit on, each reflink gets a small share rewritten, so that small patches never reach it.
    */
   public Optional<Path> newClone(Path source) throws IOException {
     long extents = Extents.count(source);
     long dataBytes = extents > FEW_EXTENTS / 2 ? SparseFiles.dataBytes(source) : 0;
-long maxExtents = Math.max(FEW_EXTENTS, dataBytes / MIN_MEAN_EXTENT_BYTES);
-if (extents > maxExtents) {
+    long maxExtents = Math.max(FEW_EXTENTS, dataBytes / MIN_MEAN_EXTENT_BYTES);
+    if (extents > maxExtents) {
       return Optional.empty();
     }
     Path clone = newFile();
     Files.delete(clone);
-    if (!Reflink.ofPlatform().tryClone(source, clone)) { return Optional.empty(); }
-long share = dataBytes / DEFRAGMENTED_SHARE;
-try {
-  if (extents > maxExtents / 2 && missingOnDisk(2 * share) <= 0) {
-    Defragmenter.rewrite(source, clone, share);
-  }
-  return Optional.of(clone);
-} catch (IOException e) {
-  DurableFiles.discard(clone);
-  return Optional.empty(); // a fresh copy does not need the source, and reports a lasting failure
-}
+    if (!Reflink.ofPlatform().tryClone(source, clone)) {
+      return Optional.empty();
+    }
+    long share = dataBytes / DEFRAGMENTED_SHARE;
+    try {
+      if (extents > maxExtents / 2 && missingOnDisk(2 * share) <= 0) {
+        Defragmenter.rewrite(source, clone, share);
+      }
+      return Optional.of(clone);
+    } catch (IOException e) {
+      DurableFiles.discard(clone);
+      return Optional
+          .empty(); // a fresh copy does not need the source, and reports a lasting failure
+    }
   }
 
   /** Creates a temporary file. If it is left behind, the next start deletes it. */

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.file;
 
-import java.util.function.Consumer;
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Native;
 import com.sun.jna.NativeLong;
@@ -13,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Asks the file system where the blocks of a file are, with {@code ioctl(FS_IOC_FIEMAP)}.
@@ -68,17 +68,20 @@ public final class Extents {
   }
 
   /** Lists the written extents in a range, cut to that range. Flushes the file. */
-static void forEachWritten(Path file, Data range, Consumer<Data> action) throws IOException {
-  try (Cursor extents = new Cursor(file)) {
-    for (Extent one = extents.from(range.start()); one.start() < range.end(); one = extents.from(one.end())) {
-      if ((one.flags() & UNWRITTEN) == 0) {
-        action.accept(new Data(Math.max(range.start(), one.start()), Math.min(range.end(), one.end())));
+  static void forEachWritten(Path file, Data range, Consumer<Data> action) throws IOException {
+    try (Cursor extents = new Cursor(file)) {
+      for (Extent one = extents.from(range.start());
+          one.start() < range.end();
+          one = extents.from(one.end())) {
+        if ((one.flags() & UNWRITTEN) == 0) {
+          action.accept(
+              new Data(Math.max(range.start(), one.start()), Math.min(range.end(), one.end())));
+        }
       }
     }
   }
-}
 
-/** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
+  /** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
   public static boolean areWritten(Path file, List<Data> ranges) {
     try (Cursor extents = new Cursor(file)) {
       for (Data range : ranges) {

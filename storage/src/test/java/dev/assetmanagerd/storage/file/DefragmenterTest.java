@@ -1,14 +1,15 @@
 package dev.assetmanagerd.storage.file;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.io.RandomAccessFile;
-import java.util.Random;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.io.TempDir;
 
 class DefragmenterTest {
   private static final int MIB = 1 << 20;
@@ -30,7 +31,8 @@ class DefragmenterTest {
 
       Defragmenter.rewrite(source, clone, MIB / 2);
 
-      assertThat(Diffs.bytes(Extents.differences(source, clone).orElseThrow())).isEqualTo(3 * MIB / 4 - 7);
+      assertThat(Diffs.bytes(Extents.differences(source, clone).orElseThrow()))
+          .isEqualTo(3 * MIB / 4 - 7);
       assertThat(Extents.count(clone)).isLessThan(Extents.count(source) / 4);
       assertThat(Files.mismatch(source, clone)).isEqualTo(-1);
     }

@@ -86,7 +86,7 @@ public final class HostImages
   private final ReadyCopies ready;
   private final CopiesAhead copies;
   private final Supplier<Set<String>> parentsInUse;
-private final KeptVersions lastVersions;
+  private final KeptVersions lastVersions;
 
   /** The names of the expanded files of sets, by the checksums of those. */
   private final Map<String, List<String>> expansions = new ConcurrentHashMap<>();
@@ -116,8 +116,10 @@ private final KeptVersions lastVersions;
       BlobCache cache,
       AssetFiles files,
       ReadyCopies ready,
-      Supplier<Set<String>> parentsInUse, KeptVersions lastVersions, Meters meters) {
-this.lastVersions = lastVersions;
+      Supplier<Set<String>> parentsInUse,
+      KeptVersions lastVersions,
+      Meters meters) {
+    this.lastVersions = lastVersions;
     this.parentsInUse = parentsInUse;
     this.settings = settings;
     this.host = HostFacts.ofThisHost(settings.prefetch().hostLabels());
@@ -425,7 +427,7 @@ this.lastVersions = lastVersions;
         .forEach(
             name -> atLeast.accept(name, Sha256.isMadeUp(name) ? Worth.PAUSED : Worth.ORDINARY));
     lastVersions.names().forEach(name -> atLeast.accept(name, Worth.EXPANDED));
-for (KnownAsset known : catalog.known()) {
+    for (KnownAsset known : catalog.known()) {
       if (known.getSnapshot().hasVm()
           || known.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
         namesInCache(known.getAsset())

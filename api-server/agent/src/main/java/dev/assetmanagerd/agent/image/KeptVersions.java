@@ -1,33 +1,34 @@
 package dev.assetmanagerd.agent.image;
 
-import dev.assetmanagerd.client.CallFailure;
-import io.grpc.StatusRuntimeException;
-import dev.assetmanagerd.vm.v1.GetVmRequest;
-import dev.assetmanagerd.vm.v1.VmServiceGrpc;
-import dev.assetmanagerd.vm.v1.Vm;
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
-import java.util.Set;
-import java.util.Map;
-import java.util.List;
-import com.google.common.collect.Lists;
 import com.google.common.collect.Comparators;
-import java.util.Comparator;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.catalog.OfflineCatalog;
+import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.v1.KnownAsset;
-import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.LastVersions;
+import dev.assetmanagerd.host.files.LastVersions.Version;
 import dev.assetmanagerd.host.files.PageTables;
 import dev.assetmanagerd.host.files.SetFiles;
-import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.catalog.OfflineCatalog;
-import dev.assetmanagerd.host.files.LastVersions.Version;
-import dev.assetmanagerd.host.files.LastVersions;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.StatusRuntimeException;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Keeps the {@link LastVersions} in the cache after their saves have expired, for as long as their VMs exist. They can be evicted at any time. An erasure or a restart removes them, because no save accounts for them.
+ * Keeps the {@link LastVersions} in the cache after their saves have expired, for as long as their
+ * VMs exist. They can be evicted at any time. An erasure or a restart removes them, because no save
+ * accounts for them.
  */
 public final class KeptVersions {
   private final LastVersions versions;
@@ -36,14 +37,22 @@ public final class KeptVersions {
   private final Cluster cluster;
   private final BlobCache cache;
 
-/** A confined host may not ask about VMs that have left it, so it keeps no expired versions. */
-private final boolean confined;
+  /** A confined host may not ask about VMs that have left it, so it keeps no expired versions. */
+  private final boolean confined;
 
-  /** The expired saves whose VMs still existed, the least recently checked first. Only for {@link #check}. */
+  /**
+   * The expired saves whose VMs still existed, the least recently checked first. Only for {@link
+   * #check}.
+   */
   private final Set<String> confirmed = new LinkedHashSet<>();
 
-  public KeptVersions(AssetFiles files, OfflineCatalog catalog, Cluster cluster, BlobCache cache, boolean confined) {
-this.confined = confined;
+  public KeptVersions(
+      AssetFiles files,
+      OfflineCatalog catalog,
+      Cluster cluster,
+      BlobCache cache,
+      boolean confined) {
+    this.confined = confined;
     this.versions = files.lastVersions();
     this.stored = new SetFiles(files);
     this.catalog = catalog;
@@ -53,8 +62,14 @@ this.confined = confined;
   }
 
   private void rememberKnownSaves() {
-    List<KnownAsset> newest = catalog.snapshots().stream().filter(known -> known.getSnapshot().hasVm())
-        .collect(Comparators.greatest(LastVersions.MAX_FILES, Comparator.comparingLong((KnownAsset known) -> known.getSnapshot().getRevision())));
+    List<KnownAsset> newest =
+        catalog.snapshots().stream()
+            .filter(known -> known.getSnapshot().hasVm())
+            .collect(
+                Comparators.greatest(
+                    LastVersions.MAX_FILES,
+                    Comparator.comparingLong(
+                        (KnownAsset known) -> known.getSnapshot().getRevision())));
     for (KnownAsset known : Lists.reverse(newest)) {
       catalog.set(known.getAsset().getId()).stream()
           .flatMap(set -> Manifests.files(set.manifest()).stream())
@@ -65,27 +80,37 @@ this.confined = confined;
 
   /** Their names in the cache. Without reflinks, only their tables are of use. Thread-safe. */
   Stream<String> names() {
-    return versions.all().stream().map(Version::file)
-        .flatMap(file -> stored.canClone() ? SetFiles.derivedNames(file).stream() : Stream.of(PageTables.nameOf(file).hex()));
+    return versions.all().stream()
+        .map(Version::file)
+        .flatMap(
+            file ->
+                stored.canClone()
+                    ? SetFiles.derivedNames(file).stream()
+                    : Stream.of(PageTables.nameOf(file).hex()));
   }
 
   /**
-   * Forgets the versions of deleted VMs. It asks about each save that has just expired and about one other, so the nodes' load does not grow with the cache. For one thread; blocks.
+   * Forgets the versions of deleted VMs. It asks about each save that has just expired and about
+   * one other, so the nodes' load does not grow with the cache. For one thread; blocks.
    */
   public void check() {
-    Map<String, List<Version>> expired = versions.all().stream()
-        .filter(version -> catalog.lastKnown(version.saveId()).isEmpty())
-        .collect(Collectors.groupingBy(Version::saveId));
+    Map<String, List<Version>> expired =
+        versions.all().stream()
+            .filter(version -> catalog.lastKnown(version.saveId()).isEmpty())
+            .collect(Collectors.groupingBy(Version::saveId));
     confirmed.retainAll(expired.keySet());
     confirmed.stream().findFirst().ifPresent(confirmed::remove);
     expired.keySet().removeAll(confirmed);
-    expired.forEach((saveId, files) -> {
-      if (!confined && files.stream().anyMatch(version -> cache.has(PageTables.nameOf(version.file()))) && mayExist(files.get(0))) {
-        confirmed.add(saveId);
-      } else {
-        files.forEach(versions::forget);
-      }
-    });
+    expired.forEach(
+        (saveId, files) -> {
+          if (!confined
+              && files.stream().anyMatch(version -> cache.has(PageTables.nameOf(version.file())))
+              && mayExist(files.get(0))) {
+            confirmed.add(saveId);
+          } else {
+            files.forEach(versions::forget);
+          }
+        });
   }
 
   private boolean mayExist(Version version) {
@@ -93,7 +118,12 @@ this.confined = confined;
       return true;
     }
     try {
-      Vm vm = cluster.ask(VmServiceGrpc.getGetVmMethod(), GetVmRequest.newBuilder().setName(version.vm()).build()).getVm();
+      Vm vm =
+          cluster
+              .ask(
+                  VmServiceGrpc.getGetVmMethod(),
+                  GetVmRequest.newBuilder().setName(version.vm()).build())
+              .getVm();
       return vm.getCreatedAt() <= version.savedAt(); // otherwise it only has the same name
     } catch (StatusRuntimeException e) {
       return CallFailure.of(e).isNodeFailure();

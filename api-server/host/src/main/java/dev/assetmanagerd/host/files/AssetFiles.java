@@ -57,7 +57,7 @@ public final class AssetFiles {
   private final SparseDigests digests;
   private final SignatureCheck signatures;
   private final VerifiedFiles verified = new VerifiedFiles();
-private final LastVersions lastVersions = new LastVersions();
+  private final LastVersions lastVersions = new LastVersions();
 
   /** The checksums of the blobs that calls are waiting for. */
   private final Multiset<String> awaited = ConcurrentHashMultiset.create();
@@ -103,7 +103,9 @@ private final LastVersions lastVersions = new LastVersions();
     this.remote = remote;
   }
 
-public LastVersions lastVersions() { return lastVersions; }
+  public LastVersions lastVersions() {
+    return lastVersions;
+  }
 
   /**
    * Returns the file with an asset's bytes. It stays until the result is closed. The caller ensures

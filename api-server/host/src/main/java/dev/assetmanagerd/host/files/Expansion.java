@@ -1,9 +1,6 @@
 package dev.assetmanagerd.host.files;
 
-import dev.assetmanagerd.packing.PageTable;
 import com.google.common.collect.Iterables;
-import java.util.Set;
-import java.util.Comparator;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
@@ -14,6 +11,7 @@ import dev.assetmanagerd.packing.BadTableException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.PageScan;
+import dev.assetmanagerd.packing.PageTable;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -27,9 +25,11 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -47,12 +47,12 @@ final class Expansion implements AutoCloseable {
    */
   record Expanded(Path path, OptionalInt crc) {}
 
-/**
- * Another version of the file, which the cache may have.
- *
- * @param above how many of the file's members it lacks
- */
-private record Earlier(SetFile version, int above) {}
+  /**
+   * Another version of the file, which the cache may have.
+   *
+   * @param above how many of the file's members it lacks
+   */
+  private record Earlier(SetFile version, int above) {}
 
   private final SetFiles stored;
   private final PageTables tables;
@@ -111,8 +111,8 @@ private record Earlier(SetFile version, int above) {}
     if (Manifests.isLayered(file)) {
       Layers whole = Packs.open(file, members);
       List<Earlier> versions = earlierVersions();
-Optional<Expanded> patched = room.canClone() ? tryPatch(versions, whole) : Optional.empty();
-result = patched.isPresent() ? patched.get() : writeWhole(versions, whole);
+      Optional<Expanded> patched = room.canClone() ? tryPatch(versions, whole) : Optional.empty();
+      result = patched.isPresent() ? patched.get() : writeWhole(versions, whole);
     } else {
       Path target = newFile();
       result = new Expanded(target, OptionalInt.of(Packs.expand(file, members, target)));
@@ -122,81 +122,102 @@ result = patched.isPresent() ? patched.get() : writeWhole(versions, whole);
   }
 
   /** The closest first. */
-private List<Earlier> earlierVersions() throws IOException {
-  List<Earlier> versions = new ArrayList<>();
-  lastVersion().ifPresent(last -> versions.add(new Earlier(last, membersAbove(last))));
-  for (int above = 1; above < members.size(); above++) {
-    versions.add(new Earlier(versionBeneath(above), above));
-  }
-  versions.sort(Comparator.comparingInt(Earlier::above));
-  return versions;
-}
-
-/** Neither a table nor a patch can make a file smaller. */
-private Optional<SetFile> lastVersion() {
-  return stored.lastVersion().filter(last -> last.getSizeBytes() <= file.getSizeBytes());
-}
-
-private int membersAbove(SetFile other) {
-  Set<String> shared = Set.copyOf(Manifests.checksums(other));
-  return members.size() - (int) Lists.reverse(Manifests.checksums(file)).stream().takeWhile(shared::contains).count();
-}
-
-/** With the table of any version, fingerprints verify the pages that it shares, and only the others are hashed. */
-private Expanded writeWhole(List<Earlier> versions, Layers whole) throws IOException {
-  Path target = newFile();
-  for (SetFile version : Iterables.concat(List.of(file), Lists.transform(versions, Earlier::version))) {
-    try (PageTables.Held known = tables.find(version).orElse(null)) {
-      if (known != null) {
-        return finish(scan(whole, Optional.of(known.table())).expand(file, target), target);
-      }
-    } catch (BadTableException e) {
-      tables.discardIfDamaged(version);
+  private List<Earlier> earlierVersions() throws IOException {
+    List<Earlier> versions = new ArrayList<>();
+    lastVersion().ifPresent(last -> versions.add(new Earlier(last, membersAbove(last))));
+    for (int above = 1; above < members.size(); above++) {
+      versions.add(new Earlier(versionBeneath(above), above));
     }
+    versions.sort(Comparator.comparingInt(Earlier::above));
+    return versions;
   }
-  return finish(scan(whole, Optional.empty()).expand(file, target), target);
-}
 
-private Optional<Expanded> tryPatch(List<Earlier> versions, Layers whole) throws IOException {
-  for (Earlier earlier : versions) {
-    if (earlier.above() > 0 && earlier.above() < members.size()) {
-      List<Path> upper = members.subList(0, earlier.above());
-      Optional<Expanded> patched = withClone(earlier.version(), (clone, table, source) -> applyLayers(upper, clone, table, source));
-      if (patched.isPresent()) {
-        return patched;
+  /** Neither a table nor a patch can make a file smaller. */
+  private Optional<SetFile> lastVersion() {
+    return stored.lastVersion().filter(last -> last.getSizeBytes() <= file.getSizeBytes());
+  }
+
+  private int membersAbove(SetFile other) {
+    Set<String> shared = Set.copyOf(Manifests.checksums(other));
+    return members.size()
+        - (int)
+            Lists.reverse(Manifests.checksums(file)).stream().takeWhile(shared::contains).count();
+  }
+
+  /**
+   * With the table of any version, fingerprints verify the pages that it shares, and only the
+   * others are hashed.
+   */
+  private Expanded writeWhole(List<Earlier> versions, Layers whole) throws IOException {
+    Path target = newFile();
+    for (SetFile version :
+        Iterables.concat(List.of(file), Lists.transform(versions, Earlier::version))) {
+      try (PageTables.Held known = tables.find(version).orElse(null)) {
+        if (known != null) {
+          return finish(scan(whole, Optional.of(known.table())).expand(file, target), target);
+        }
+      } catch (BadTableException e) {
+        tables.discardIfDamaged(version);
       }
     }
+    return finish(scan(whole, Optional.empty()).expand(file, target), target);
   }
-  Optional<SetFile> last = lastVersion();
-  return last.isEmpty() ? Optional.empty() : withClone(last.get(), (clone, table, source) -> applyDifferences(whole, clone, table));
-}
 
-/** A merged layer has all pages of those that it replaced, so it also fits the versions between them. */
-private Optional<Expanded> applyLayers(List<Path> upper, Path clone, PageTable table, HeldBlobs source) throws IOException {
-  OptionalInt crc = OptionalInt.empty();
-  if (!stored.staysUnread(file)) {
-    crc = patchedCrc(source, upper);
-    if (crc.isEmpty()) {
-      return Optional.empty();
+  private Optional<Expanded> tryPatch(List<Earlier> versions, Layers whole) throws IOException {
+    for (Earlier earlier : versions) {
+      if (earlier.above() > 0 && earlier.above() < members.size()) {
+        List<Path> upper = members.subList(0, earlier.above());
+        Optional<Expanded> patched =
+            withClone(
+                earlier.version(),
+                (clone, table, source) -> applyLayers(upper, clone, table, source));
+        if (patched.isPresent()) {
+          return patched;
+        }
+      }
     }
+    Optional<SetFile> last = lastVersion();
+    return last.isEmpty()
+        ? Optional.empty()
+        : withClone(last.get(), (clone, table, source) -> applyDifferences(whole, clone, table));
   }
-  PageScan changes = scan(Layers.unchanged().withPacks(upper), Optional.of(table));
-  return Optional.of(new Expanded(finish(changes.patch(file, clone), clone).path(), crc));
-}
 
-/** Reads all members, so it also works for a file that was stored whole or restored from a checkpoint. */
-private Optional<Expanded> applyDifferences(Layers whole, Path clone, PageTable table) throws IOException {
-  Expanded patched = finish(scan(whole, Optional.of(table)).patch(file, clone), clone);
-  return Layers.of(clone).crc() == patched.crc().orElseThrow() ? Optional.of(patched) : Optional.empty();
-}
+  /**
+   * A merged layer has all pages of those that it replaced, so it also fits the versions between
+   * them.
+   */
+  private Optional<Expanded> applyLayers(
+      List<Path> upper, Path clone, PageTable table, HeldBlobs source) throws IOException {
+    OptionalInt crc = OptionalInt.empty();
+    if (!stored.staysUnread(file)) {
+      crc = patchedCrc(source, upper);
+      if (crc.isEmpty()) {
+        return Optional.empty();
+      }
+    }
+    PageScan changes = scan(Layers.unchanged().withPacks(upper), Optional.of(table));
+    return Optional.of(new Expanded(finish(changes.patch(file, clone), clone).path(), crc));
+  }
 
-private interface Patch {
-  Optional<Expanded> apply(Path clone, PageTable table, HeldBlobs source) throws IOException;
-}
+  /**
+   * Reads all members, so it also works for a file that was stored whole or restored from a
+   * checkpoint.
+   */
+  private Optional<Expanded> applyDifferences(Layers whole, Path clone, PageTable table)
+      throws IOException {
+    Expanded patched = finish(scan(whole, Optional.of(table)).patch(file, clone), clone);
+    return Layers.of(clone).crc() == patched.crc().orElseThrow()
+        ? Optional.of(patched)
+        : Optional.empty();
+  }
 
-/** Patches a clone of another version. Empty if the cache lacks it, or the result is wrong. */
-private Optional<Expanded> withClone(SetFile earlier, Patch patch) throws IOException {
-  Optional<Expanded> patched = Optional.empty();
+  private interface Patch {
+    Optional<Expanded> apply(Path clone, PageTable table, HeldBlobs source) throws IOException;
+  }
+
+  /** Patches a clone of another version. Empty if the cache lacks it, or the result is wrong. */
+  private Optional<Expanded> withClone(SetFile earlier, Patch patch) throws IOException {
+    Optional<Expanded> patched = Optional.empty();
     try (HeldBlobs held = new HeldBlobs(tables.cache())) {
       LocalBlob plain = stored.cached(earlier).orElse(null);
       if (plain == null) {
@@ -209,19 +230,21 @@ private Optional<Expanded> withClone(SetFile earlier, Patch patch) throws IOExce
       }
       temporary.add(clone);
       try (PageTables.Held known =
-              tables.findOrBuild(earlier, Layers.of(plain.path()), held).orElse(null)) {
-  if (known != null) { patched = patch.apply(clone, known.table(), held); }
-} finally {
-  if (patched.isEmpty()) {
-    DurableFiles.discard(clone); // the next attempt needs its space
-  }
-}
-} catch (BadTableException | BadPackException | NoSuchFileException e) {
-  // This need not be damage: after a restore, the file does not descend from the last version.
-  log.debug("{} cannot be made from an earlier version: {}", file.getName(), e.toString());
-  tables.discardIfDamaged(earlier);
-}
-return patched;
+          tables.findOrBuild(earlier, Layers.of(plain.path()), held).orElse(null)) {
+        if (known != null) {
+          patched = patch.apply(clone, known.table(), held);
+        }
+      } finally {
+        if (patched.isEmpty()) {
+          DurableFiles.discard(clone); // the next attempt needs its space
+        }
+      }
+    } catch (BadTableException | BadPackException | NoSuchFileException e) {
+      // This need not be damage: after a restore, the file does not descend from the last version.
+      log.debug("{} cannot be made from an earlier version: {}", file.getName(), e.toString());
+      tables.discardIfDamaged(earlier);
+    }
+    return patched;
   }
 
   /**
@@ -261,13 +284,13 @@ return patched;
   }
 
   /** The scan also writes the file's table, unless the cache has it. */
-private PageScan scan(Layers source, Optional<PageTable> known) throws IOException {
-  try (PageTables.Held own = tables.find(file).orElse(null)) {
-    return new PageScan(source, known, own == null ? Optional.of(newFile()) : Optional.empty());
+  private PageScan scan(Layers source, Optional<PageTable> known) throws IOException {
+    try (PageTables.Held own = tables.find(file).orElse(null)) {
+      return new PageScan(source, known, own == null ? Optional.of(newFile()) : Optional.empty());
+    }
   }
-}
 
-private Expanded finish(PageScan.Result result, Path target) throws IOException {
+  private Expanded finish(PageScan.Result result, Path target) throws IOException {
     if (result.table().isPresent()) {
       tables.add(file, result.table().get().path(), result.table().get().crc());
     }

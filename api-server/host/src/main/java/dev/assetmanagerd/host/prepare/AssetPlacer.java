@@ -288,12 +288,16 @@ final class AssetPlacer {
     if (named.pending().isPresent()) {
       return named.pending().get().hold(file.getName());
     }
-    SetFiles stored = new SetFiles(files, Optional.of(call.directory().path()), files.lastVersions().find(named.snapshot(), file));
+    SetFiles stored =
+        new SetFiles(
+            files,
+            Optional.of(call.directory().path()),
+            files.lastVersions().find(named.snapshot(), file));
     stored.checkBeforeResume(file);
     if (file.hasPack()) {
       LocalBlob plain = stored.hold(file, checksum -> named.member(file, checksum), timeout, once);
-files.lastVersions().remember(named.asset(), named.snapshot(), file);
-return plain;
+      files.lastVersions().remember(named.asset(), named.snapshot(), file);
+      return plain;
     }
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));

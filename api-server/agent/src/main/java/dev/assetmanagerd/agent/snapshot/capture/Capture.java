@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.capture;
 
-import dev.assetmanagerd.packing.ParallelFiles;
-import dev.assetmanagerd.packing.PackThreads;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.CapturedSave;
@@ -20,7 +18,9 @@ import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PackThreads;
 import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.packing.ParallelFiles;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.file.Extents;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -56,7 +56,7 @@ public final class Capture implements AutoCloseable {
   /** Smaller ranges are quicker to copy than to clone, read back and delete. */
   private static final long MIN_CLONED_RANGE_BYTES = 256 << 10;
 
-private static final ParallelFiles PARALLEL = new ParallelFiles();
+  private static final ParallelFiles PARALLEL = new ParallelFiles();
 
   /**
    * @param diff the ranges that were copied; empty if the whole file was
@@ -152,25 +152,27 @@ private static final ParallelFiles PARALLEL = new ParallelFiles();
   }
 
   /** If space is short, each file returns what it has reserved for zeros before the next begins. */
-private Map<String, Copied> copyFiles() throws IOException {
-  long bytes = 0;
-  for (VmFile source : sources.values()) {
-    bytes += source.dataBytes();
-  }
-  Map<String, Copied> copies = new LinkedHashMap<>();
-  if (PackSizes.isLarge(bytes) && files.room.hasPlentyFor(bytes) && bytes < files.directory().toFile().getUsableSpace()) {
-    copies.putAll(PARALLEL.map(sources.keySet(), this::copyFile));
-    files.recount();
-  } else {
-    for (String name : sources.keySet()) {
-      copies.put(name, copyFile(name));
-      files.recount();
+  private Map<String, Copied> copyFiles() throws IOException {
+    long bytes = 0;
+    for (VmFile source : sources.values()) {
+      bytes += source.dataBytes();
     }
+    Map<String, Copied> copies = new LinkedHashMap<>();
+    if (PackSizes.isLarge(bytes)
+        && files.room.hasPlentyFor(bytes)
+        && bytes < files.directory().toFile().getUsableSpace()) {
+      copies.putAll(PARALLEL.map(sources.keySet(), this::copyFile));
+      files.recount();
+    } else {
+      for (String name : sources.keySet()) {
+        copies.put(name, copyFile(name));
+        files.recount();
+      }
+    }
+    return copies;
   }
-  return copies;
-}
 
-/**
+  /**
    * Otherwise a power cut could leave the directory with older disks than this save has, and the
    * next save would store those. A VMM flushes its disks for a snapshot, so this rarely writes
    * anything.
@@ -201,8 +203,8 @@ private Map<String, Copied> copyFiles() throws IOException {
   }
 
   private Copied copyFile(String name) throws IOException {
-requireUnchanged();
-VmFile source = Objects.requireNonNull(sources.get(name));
+    requireUnchanged();
+    VmFile source = Objects.requireNonNull(sources.get(name));
     ParentFile base = diffBases.get(name);
     if (base != null) {
       if (!base.diffsToCopy().isEmpty()

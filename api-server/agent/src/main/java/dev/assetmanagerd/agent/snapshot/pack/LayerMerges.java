@@ -204,7 +204,10 @@ final class LayerMerges {
       return Optional.empty();
     }
     LayerWriter.Written merged =
-        packer.writer(below, PendingFiles.part(file.name(), draft), stack.pageBytes() - below.pageBytes()).merge(upper, table());
+        packer
+            .writer(
+                below, PendingFiles.part(file.name(), draft), stack.pageBytes() - below.pageBytes())
+            .merge(upper, table());
     boolean usable = held.areIntact() && !packer.hasTooManyMembers(merged.stack());
     for (WrittenFile piece : layer.pieces()) {
       usable &= SparseCrc.of(piece.path()) == piece.crc();

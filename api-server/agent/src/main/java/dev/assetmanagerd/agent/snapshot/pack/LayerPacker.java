@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.pack;
 
-import dev.assetmanagerd.storage.place.Diffs;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
@@ -24,6 +23,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.place.Diffs;
 import io.grpc.StatusRuntimeException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -53,11 +53,11 @@ final class LayerPacker implements Closeable {
   private final KnownSet parentSet;
   private final List<SetFile> set;
   private final long sizeBytes;
-private final boolean smallPieces;
+  private final boolean smallPieces;
   private final Set<Path> drafts = ConcurrentHashMap.newKeySet();
 
   LayerPacker(PendingFile file, boolean smallPieces) {
-this.smallPieces = smallPieces;
+    this.smallPieces = smallPieces;
     this.file = file;
     this.files = file.files();
     this.tables = file.journal().tables();
@@ -221,7 +221,8 @@ this.smallPieces = smallPieces;
           if (below.members() == 0) {
             files.room.freeDisk(Packs.maxBytes(bytes.dataBytes()) - path(draft).toFile().length());
           }
-          LayerWriter.Written written = writer(below, draft, bytes.dataBytes()).write(scan(bytes, known, draft));
+          LayerWriter.Written written =
+              writer(below, draft, bytes.dataBytes()).write(scan(bytes, known, draft));
           last.set(written);
           return written.file().crc().orElseThrow();
         });
@@ -236,7 +237,10 @@ this.smallPieces = smallPieces;
     return new LayerWriter(
         below,
         piece -> path(piece == 0 ? draft : PendingFiles.part(draft, piece)),
-        smallPieces ? PackSizes.pieceBytes(set, pageBytes, PackSizes.maxLayers(sizeBytes, set) - below.members()) : PackSizes.pieceBytes(set));
+        smallPieces
+            ? PackSizes.pieceBytes(
+                set, pageBytes, PackSizes.maxLayers(sizeBytes, set) - below.members())
+            : PackSizes.pieceBytes(set));
   }
 
   private PageScan scan(Layers source, Optional<PageTable> known, String draft) {

@@ -40,7 +40,6 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
     DurableFiles.discard(files.path(name, Form.PACKING));
     DurableFiles.discard(files.path(PackFiles.tableOf(name), Form.PACKING));
     DurableFiles.syncDirectory(files.directory());
-    
   }
 
   private static void move(WrittenFile draft, PendingFiles files, String name, Form form)

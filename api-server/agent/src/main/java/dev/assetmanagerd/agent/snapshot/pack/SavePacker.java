@@ -1,17 +1,16 @@
 package dev.assetmanagerd.agent.snapshot.pack;
 
-import dev.assetmanagerd.packing.PackSizes;
-import java.util.Objects;
-import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.packing.ParallelFiles;
-import dev.assetmanagerd.packing.PackThreads;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PackThreads;
+import dev.assetmanagerd.packing.ParallelFiles;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -19,6 +18,7 @@ import dev.assetmanagerd.set.v1.Variant;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Writes the packs of one pending save. Blocks. */
@@ -26,7 +26,7 @@ public record SavePacker(
     SnapshotJournal journal, Publication entry, PendingFiles files, Target cluster) {
   private static final ParallelFiles PARALLEL = new ParallelFiles();
 
-/** What packing must know about the cluster. */
+  /** What packing must know about the cluster. */
   public interface Target {
     boolean acceptsLayers();
 
@@ -43,16 +43,18 @@ public record SavePacker(
    */
   public Variant pack() throws IOException {
     try (Closer drafts = Closer.create()) {
- Optional<Variant> plan = pack(drafts, /* smallPieces= */ true);
- if (plan.isPresent()) { return plan.get(); }
-}
-try (Closer drafts = Closer.create()) {
- return pack(drafts, /* smallPieces= */ false).orElseThrow();
-}
-}
+      Optional<Variant> plan = pack(drafts, /* smallPieces= */ true);
+      if (plan.isPresent()) {
+        return plan.get();
+      }
+    }
+    try (Closer drafts = Closer.create()) {
+      return pack(drafts, /* smallPieces= */ false).orElseThrow();
+    }
+  }
 
-/** Small pieces upload faster, but each is an asset. Empty if a quota has no room for them. */
-private Optional<Variant> pack(Closer drafts, boolean smallPieces) throws IOException {
+  /** Small pieces upload faster, but each is an asset. Empty if a quota has no room for them. */
+  private Optional<Variant> pack(Closer drafts, boolean smallPieces) throws IOException {
     Map<String, PackThreads.Job<LayerMerges>> layers = new LinkedHashMap<>();
     Variant.Builder plan = entry.getContent().getVariant().toBuilder();
     for (SetFile.Builder file : plan.getFilesBuilderList()) {
@@ -73,47 +75,51 @@ private Optional<Variant> pack(Closer drafts, boolean smallPieces) throws IOExce
                 new BasePacker(source)
                     .write(parent.map(Manifests::nextBase).filter(this::hasBase)));
         case LAYERS -> {
-LayerPacker packer = drafts.register(new LayerPacker(source, smallPieces));
-Optional<SetFile> stored = parent.filter(this::isStored);
-layers.put(file.getName(), () -> packer.write(stored));
-}
+          LayerPacker packer = drafts.register(new LayerPacker(source, smallPieces));
+          Optional<SetFile> stored = parent.filter(this::isStored);
+          layers.put(file.getName(), () -> packer.write(stored));
+        }
       }
     }
     Map<String, PackDraft> chosen = new MergeChoice(cluster, plan.build(), write(layers)).choose();
-long largePieceBytes = PackSizes.pieceBytes(plan.getFilesList());
-boolean split = false;
-for (SetFile.Builder file : plan.getFilesBuilderList()) {
-  PackDraft draft = chosen.get(file.getName());
-  if (draft != null) {
-    file.setPack(draft.pack());
-    split |= draft.pieces().size() > 1 + draft.bytes() / largePieceBytes;
-  }
-}
-if (smallPieces && split && cluster.checkQuotas(plan.build()).isEmpty()) {
-  return Optional.empty();
-}
-for (var draft : chosen.entrySet()) {
-  draft.getValue().install(files, draft.getKey());
-}
-files.recount();
-return Optional.of(plan.build());
+    long largePieceBytes = PackSizes.pieceBytes(plan.getFilesList());
+    boolean split = false;
+    for (SetFile.Builder file : plan.getFilesBuilderList()) {
+      PackDraft draft = chosen.get(file.getName());
+      if (draft != null) {
+        file.setPack(draft.pack());
+        split |= draft.pieces().size() > 1 + draft.bytes() / largePieceBytes;
+      }
+    }
+    if (smallPieces && split && cluster.checkQuotas(plan.build()).isEmpty()) {
+      return Optional.empty();
+    }
+    for (var draft : chosen.entrySet()) {
+      draft.getValue().install(files, draft.getKey());
+    }
+    files.recount();
+    return Optional.of(plan.build());
   }
 
   /** A small cache may have space for the parent of only one file at a time. */
-private Map<String, LayerMerges> write(Map<String, PackThreads.Job<LayerMerges>> layers) throws IOException {
-  long uncachedBytes = journal.current(entry.getParent()).getMembersList().stream()
-     .filter(member -> !journal.durableSets().stored().files().needsNoFetch(member)).mapToLong(Asset::getSizeBytes).sum();
-  if (uncachedBytes == 0 || files.room.hasPlentyFor(uncachedBytes)) {
-    return PARALLEL.map(layers.keySet(), name -> Objects.requireNonNull(layers.get(name)).run());
+  private Map<String, LayerMerges> write(Map<String, PackThreads.Job<LayerMerges>> layers)
+      throws IOException {
+    long uncachedBytes =
+        journal.current(entry.getParent()).getMembersList().stream()
+            .filter(member -> !journal.durableSets().stored().files().needsNoFetch(member))
+            .mapToLong(Asset::getSizeBytes)
+            .sum();
+    if (uncachedBytes == 0 || files.room.hasPlentyFor(uncachedBytes)) {
+      return PARALLEL.map(layers.keySet(), name -> Objects.requireNonNull(layers.get(name)).run());
+    }
+    Map<String, LayerMerges> written = new LinkedHashMap<>();
+    for (var layer : layers.entrySet()) {
+      written.put(layer.getKey(), layer.getValue().run());
+    }
+    return written;
   }
-  Map<String, LayerMerges> written = new LinkedHashMap<>();
-  for (var layer : layers.entrySet()) {
-    written.put(layer.getKey(), layer.getValue().run());
-  }
-  return written;
-}
 
-private boolean isStored(SetFile file) {
+  private boolean isStored(SetFile file) {
     return !Manifests.isNew(file) && cluster.hasMembers(file);
   }
 

@@ -1,7 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
-import dev.assetmanagerd.packing.ParallelFiles;
-import java.util.concurrent.Semaphore;
 import dev.assetmanagerd.agent.cluster.Bucket;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFiles.Form;
@@ -11,6 +9,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.packing.ParallelFiles;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SignSnapshotRequest;
@@ -32,19 +31,20 @@ import java.util.concurrent.CompletionService;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /** Puts the packs of a save straight into the bucket, several at a time. For one caller. */
 final class BucketUpload implements AutoCloseable {
   /** Every upload gets these, so that a small save never waits for large ones. */
-private static final int OWN_CONNECTIONS = 4;
+  private static final int OWN_CONNECTIONS = 4;
 
-private static final int MAX_CONNECTIONS = 16;
+  private static final int MAX_CONNECTIONS = 16;
 
-/** All uploads share these, which bounds their buffers. */
-private static final Semaphore EXTRA_CONNECTIONS = new Semaphore(24);
+  /** All uploads share these, which bounds their buffers. */
+  private static final Semaphore EXTRA_CONNECTIONS = new Semaphore(24);
 
-private static final ParallelFiles HASHING = new ParallelFiles();
+  private static final ParallelFiles HASHING = new ParallelFiles();
   private static final Duration DEFAULT_RENEWAL = Duration.ofMinutes(2);
 
   /** Registers the save whose packs are in the bucket. */
@@ -57,7 +57,7 @@ private static final ParallelFiles HASHING = new ParallelFiles();
   private final PendingFiles files;
   private final List<String> names;
   private final int extraConnections;
-private final ExecutorService threads;
+  private final ExecutorService threads;
   private final Context.CancellableContext transfers = Context.current().withCancellation();
   private volatile SignSnapshotResponse signed = SignSnapshotResponse.getDefaultInstance();
 
@@ -70,10 +70,13 @@ private final ExecutorService threads;
     this.node = node;
     this.files = files;
     this.names = names;
-int extra = 0;
-while (OWN_CONNECTIONS + extra < Math.min(MAX_CONNECTIONS, names.size()) && EXTRA_CONNECTIONS.tryAcquire()) { extra++; }
-this.extraConnections = extra;
-this.threads = Threads.pool("pack-upload-%d", OWN_CONNECTIONS + extra);
+    int extra = 0;
+    while (OWN_CONNECTIONS + extra < Math.min(MAX_CONNECTIONS, names.size())
+        && EXTRA_CONNECTIONS.tryAcquire()) {
+      extra++;
+    }
+    this.extraConnections = extra;
+    this.threads = Threads.pool("pack-upload-%d", OWN_CONNECTIONS + extra);
   }
 
   /**
@@ -194,6 +197,6 @@ this.threads = Threads.pool("pack-upload-%d", OWN_CONNECTIONS + extra);
   public void close() {
     transfers.close();
     threads.shutdownNow();
-EXTRA_CONNECTIONS.release(extraConnections);
+    EXTRA_CONNECTIONS.release(extraConnections);
   }
 }

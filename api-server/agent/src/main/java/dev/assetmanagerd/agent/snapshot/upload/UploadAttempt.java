@@ -308,7 +308,7 @@ public final class UploadAttempt implements SavePacker.Target {
     try {
       for (SetFile file : stored.getVariant().getFilesList()) {
         adopt(file);
-journal.durableSets().stored().files().lastVersions().remember(set, found.snapshot(), file);
+        journal.durableSets().stored().files().lastVersions().remember(set, found.snapshot(), file);
       }
     } catch (IOException e) {
       log.warn(

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.upload;
 
-import dev.assetmanagerd.packing.PackThreads;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.ClusterAssets;
 import dev.assetmanagerd.agent.lease.LeaseQueue;
@@ -18,6 +17,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.packing.PackThreads;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.PendingSnapshot;
