@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
+import io.grpc.StatusRuntimeException;
 import com.google.common.base.Ascii;
 import com.google.common.collect.ImmutableSet;
 import com.google.common.collect.Sets;
@@ -81,6 +82,10 @@ public final class PendingFiles {
 
   public final CacheRoom room;
   public final TrustedFiles trusted = new TrustedFiles();
+
+/** Why the last read of a file has failed, by its name in the set. */
+final Map<String, StatusRuntimeException> losses = new ConcurrentHashMap<>();
+
 
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);
