@@ -2,13 +2,13 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.HexFormat;
-import dev.assetmanagerd.storage.file.SparseCrc;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
@@ -135,29 +135,31 @@ class RepeatedSavesTest extends VmFixture {
   }
 
   @Test
-void writesAfterTheAnswerStayOutEvenIfTheyKeepTheCrc() throws Exception {
-name = "answered";
-host = agent(name, ROOMY);
-createVm(host, name, "");
-begin(host, name, "vm");
-memory = bytes(1, 17 << 20);
-pause(host, "vm", name);
-Path live = Files.write(vm(host, "vm/saved"), memory);
-// Adding the polynomial of CRC-32C does not change that checksum.
-byte[] change = HexFormat.of().parseHex("f176ec0501");
-int at = memory.length - change.length;
-for (int i = 0; i < change.length; i++) { change[i] ^= memory[at + i]; }
-int crc = SparseCrc.of(live);
+  void writesAfterTheAnswerStayOutEvenIfTheyKeepTheCrc() throws Exception {
+    name = "answered";
+    host = agent(name, ROOMY);
+    createVm(host, name, "");
+    begin(host, name, "vm");
+    memory = bytes(1, 17 << 20);
+    pause(host, "vm", name);
+    Path live = Files.write(vm(host, "vm/saved"), memory);
+    // Adding the polynomial of CRC-32C does not change that checksum.
+    byte[] change = HexFormat.of().parseHex("f176ec0501");
+    int at = memory.length - change.length;
+    for (int i = 0; i < change.length; i++) {
+      change[i] ^= memory[at + i];
+    }
+    int crc = SparseCrc.of(live);
 
-cutOff(host);
-ok(call(host, "Save", name, PAUSED));
-write(live, at, change);
-assertThat(SparseCrc.of(live)).isEqualTo(crc);
-network.heal();
-assertResumesElsewhere();
-}
+    cutOff(host);
+    ok(call(host, "Save", name, PAUSED));
+    write(live, at, change);
+    assertThat(SparseCrc.of(live)).isEqualTo(crc);
+    network.heal();
+    assertResumesElsewhere();
+  }
 
-@Test
+  @Test
   void cachesKeepNothingOfADeletedVmEvenIfItsDirectoriesStay() throws Exception {
     boot("deleted", 2, "");
     save(host, name, change(1));

@@ -7,6 +7,8 @@ import java.util.List;
 
 /** Reads the effective options of an ext4. Unlike the mount table, they include its defaults. */
 public final class Ext4Options {
+  public static final String REMEDY = "write 0 to /sys/fs/ext4/DEVICE/extent_max_zeroout_kb";
+
   private Ext4Options() {}
 
   /**
@@ -22,8 +24,10 @@ public final class Ext4Options {
           Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
       List<String> options =
           Files.readAllLines(Path.of("/proc/fs/ext4", String.valueOf(name), "options"));
-      return options.contains("data=journal")
-          || !options.containsAll(List.of("delalloc", "dioread_nolock"));
+      Path limit = Path.of("/sys/fs/ext4", String.valueOf(name), "extent_max_zeroout_kb");
+      return (options.contains("data=journal")
+              || !options.containsAll(List.of("delalloc", "dioread_nolock")))
+          && !Files.readAllLines(limit).contains("0");
     } catch (IOException e) {
       return true;
     }

@@ -45,6 +45,7 @@ public final class VmFile {
 
   private @Nullable List<Data> data;
   private boolean exactHoles;
+  private boolean mayHaveAddedZeros;
 
   VmFile(HeldPath held, Inode inode) {
     this.held = held;
@@ -77,11 +78,15 @@ public final class VmFile {
 
   /** Reads the file, and counts the bytes of its blocks that are not zeros. */
   public long nonZeroBytes() throws IOException {
+    return nonZeroBytes(sizeBytes());
+  }
+
+  private long nonZeroBytes(long end) throws IOException {
     AtomicLong bytes = new AtomicLong();
     SparseReader.copy(
         held.path(),
         0,
-        sizeBytes(),
+        end,
         new BlockSink() {
           @Override
           protected void dataBlock(ByteBuffer block) {
@@ -91,7 +96,7 @@ public final class VmFile {
           @Override
           protected void zeroBlocks(long count) {}
         });
-    return bytes.get() + sizeBytes() % SparseFiles.BLOCK_BYTES;
+    return bytes.get() + end % SparseFiles.BLOCK_BYTES;
   }
 
   public long dataBytes() throws IOException {
@@ -148,19 +153,34 @@ public final class VmFile {
       PageCache.drop(held.path());
       data = SparseFiles.findExactData(held.path());
     }
-    if (disk.type().equals("ext4") && mayHaveFilledGaps()) {
+    mayHaveAddedZeros =
+        disk.type().equals("ext4")
+            && Ext4Options.mayFillGaps(held.path())
+            && nonZeroBytes() < dataBytes();
+    if (mayHaveAddedZeros && seemsPreallocated()) {
       throw refused(
           Reason.INEXACT_HOLES,
-          "seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff");
+          "seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff, or "
+              + Ext4Options.REMEDY);
     }
     exactHoles = true;
   }
 
-  /** If all gaps were small, nothing is left of the preallocation, and the file has no holes. */
-  private boolean mayHaveFilledGaps() throws IOException {
-    return Ext4Options.mayFillGaps(held.path())
-        && (dataBytes() == sizeBytes() || Extents.hasUnwritten(held.path()))
-        && nonZeroBytes() < dataBytes();
+  /**
+   * Known after {@link #findExactHoles}. Nothing tells a gap that ext4 has filled from pages that
+   * the guest has zeroed.
+   */
+  public boolean mayHaveAddedZeros() {
+    return mayHaveAddedZeros;
+  }
+
+  /** If all its gaps were small, a preallocation has become one range at the start of the file. */
+  private boolean seemsPreallocated() throws IOException {
+    Data first = data().get(0);
+    return Extents.hasUnwritten(held.path())
+        || (first.start() == 0
+            && first.end() > SparseFiles.BLOCK_BYTES
+            && nonZeroBytes(first.end()) < first.end());
   }
 
   /**

@@ -30,14 +30,20 @@ class PreallocatedDiffTest {
       strings = {"defaults", "dioread_nolock", "nodelalloc", "data=journal", "dioread_lock"})
   void diffHasExactlyTheWrittenPagesOrIsRejected(String options) throws Exception {
     try (ScratchFileSystem disk = ScratchFileSystem.ext4(temp, options)) {
-      for (int end : List.of(PAGES / 2, PAGES)) {
-        Path vm = Files.createDirectory(disk.directory().resolve("vm" + end));
-        assertThat(Preallocation.tryAllocate(vm.resolve("allocated"), PAGES * PAGE)).isTrue();
+      for (int[] pages : new int[][] {{PAGES, 129}, {PAGES, PAGES}, {129, 129}, {129, PAGES}}) {
+        long allocated = pages[0];
+        int end = pages[1];
+        Path vm = Files.createDirectory(disk.directory().resolve(allocated + "-" + end));
+        assertThat(Preallocation.tryAllocate(vm.resolve("allocated"), allocated * PAGE)).isTrue();
         List<Data> written = writeEveryFourthPage(vm.resolve("allocated"), end);
         assertThat(writeEveryFourthPage(vm.resolve("sparse"), end)).isEqualTo(written);
 
         try (VmFiles files = new Placement(List.of(disk.directory()), Clock.systemUTC()).open(vm)) {
           assertThat(pagesOf(files.file("sparse"))).isEqualTo(written);
+          if (!options.equals("defaults")) {
+            assertThat(files.file("sparse").mayHaveAddedZeros())
+                .isEqualTo(!options.equals("dioread_nolock"));
+          }
           try {
             assertThat(pagesOf(files.file("allocated"))).isEqualTo(written);
           } catch (PlacementException e) {

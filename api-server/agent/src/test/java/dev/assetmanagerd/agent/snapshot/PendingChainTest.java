@@ -3,8 +3,8 @@ package dev.assetmanagerd.agent.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.catalog.CheckedFiles;
+import dev.assetmanagerd.agent.snapshot.journal.PendingFiles;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -120,24 +120,29 @@ class PendingChainTest extends SaveFixture {
   }
 
   @Test
-void lossAtTheStartOfALongChainIsFoundOnceAndReportedBriefly() throws IOException {
-change(true);
-Publication first = last;
-for (int i = 0; i < 10; i++) { change(true); }
-Path diff = journal.files(first).orElseThrow().path("memory", PendingFiles.Form.DIFF);
-byte[] intact = Files.readAllBytes(diff);
-Files.write(diff, new byte[intact.length]);
-assertThatThrownBy(this::assertResumes).hasMessageContainingAll(first.getToken() + " is lost", "its diff is damaged").hasMessageNotContaining("s7 is lost");
+  void lossAtTheStartOfALongChainIsFoundOnceAndReportedBriefly() throws IOException {
+    change(true);
+    Publication first = last;
+    for (int i = 0; i < 10; i++) {
+      change(true);
+    }
+    Path diff = journal.files(first).orElseThrow().path("memory", PendingFiles.Form.DIFF);
+    byte[] intact = Files.readAllBytes(diff);
+    Files.write(diff, new byte[intact.length]);
+    assertThatThrownBy(this::assertResumes)
+        .hasMessageContainingAll(first.getToken() + " is lost", "its diff is damaged")
+        .hasMessageNotContaining("s7 is lost");
 
-// An ancestor that was read again would now blame its own diff.
-Publication parent = journal.find(last.getParent().getPublication()).orElseThrow();
-Files.delete(journal.files(parent).orElseThrow().path("memory", PendingFiles.Form.DIFF));
-assertThatThrownBy(this::assertResumes).hasMessageContaining("/" + first.getToken() + " is lost");
-Files.write(diff, intact);
-assertResumes();
-}
+    // An ancestor that was read again would now blame its own diff.
+    Publication parent = journal.find(last.getParent().getPublication()).orElseThrow();
+    Files.delete(journal.files(parent).orElseThrow().path("memory", PendingFiles.Form.DIFF));
+    assertThatThrownBy(this::assertResumes)
+        .hasMessageContaining("/" + first.getToken() + " is lost");
+    Files.write(diff, intact);
+    assertResumes();
+  }
 
-@Test
+  @Test
   void parentStandsInForADamagedDescription() throws IOException {
     change(true);
     change(true);

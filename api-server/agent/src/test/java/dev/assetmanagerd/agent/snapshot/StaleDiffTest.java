@@ -10,6 +10,8 @@ import java.nio.file.Files;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each test begins after a full snapshot in "full" and a diff of page 1 in "diff". */
 class StaleDiffTest extends SaveFixture {
@@ -75,6 +77,33 @@ class StaleDiffTest extends SaveFixture {
     assertThat(saveDiff("diff", 'c', 2)).isEqualTo(pages("abcaaaaa"));
     saveFull("diff", 'd');
     assertThat(saveDiff("diff", 'e', 3)).isEqualTo(pages("dddedddd"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"saved", "never saved", "resumed"})
+  void diffCannotFollowALateSaveOfAnOlderSnapshot(String older) throws IOException {
+    pauseInto("full", 'c', IntStream.range(0, PAGES).toArray());
+    if (older.equals("saved")) {
+      save(paused("full", false));
+    } else if (older.equals("resumed")) {
+      resume(save(paused("full", false)));
+    }
+    // The disk is idle, so the older snapshot still fits it.
+    write("newer", pages("cdcccccc"));
+    write("state.2", "newer");
+    var newer = paused("newer", false);
+    newer.getFilesBuilder(1).setSource("state.2");
+    if (older.equals("never saved")) {
+      assertThatThrownBy(() -> save(newer.addOmit("state"))).hasMessageContaining("omit");
+    } else {
+      save(newer);
+    }
+    save(paused(older.equals("resumed") ? "memory" : "full", false));
+    restart();
+
+    assertThatThrownBy(() -> saveDiff("next", 'e', 2)).hasMessageContaining("older than");
+    saveFull("full", 'f');
+    assertThat(saveDiff("last", 'g', 2)).isEqualTo(pages("ffgfffff"));
   }
 
   @CanIgnoreReturnValue

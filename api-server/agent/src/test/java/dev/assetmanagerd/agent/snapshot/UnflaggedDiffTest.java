@@ -3,9 +3,13 @@ package dev.assetmanagerd.agent.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.base.DurableFiles;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -78,5 +82,68 @@ class UnflaggedDiffTest extends SaveFixture {
     save(paused("second", true));
     pauseInto("first", 'c', 0);
     assertThatThrownBy(() -> save(paused("first", false))).hasMessageContaining("older snapshot");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'', false",
+    "'', true",
+    "state, false",
+    "state, true",
+    "memory.new stat, false",
+    "memory.new stat, true"
+  })
+  void pagesOfAFailedCallAreNeededWhateverFilesItNamed(String names, boolean hasParent)
+      throws IOException {
+    prepare(FIRECRACKER);
+    if (hasParent) {
+      pause(0);
+      save(paused());
+    }
+    pauseInto("memory.new", 'x', 0, 1);
+    var mistaken = stopped();
+    Splitter.on(' ').omitEmptyStrings().split(names).forEach(name -> mistaken.addFiles(file(name)));
+    assertThatThrownBy(() -> save(mistaken))
+        .isInstanceOfAny(StatusRuntimeException.class, NoSuchFileException.class);
+    Files.delete(vm.resolve("memory.new"));
+
+    pause(2);
+    assertThatThrownBy(() -> save(paused("saved", hasParent))).hasMessageContaining("lacks pages");
+    pauseFull();
+    assertThat(save(paused()).getDirectory().getSkippedDiffsMap()).isEmpty();
+  }
+
+  @Test
+  void firstDiffNeedsThePagesThatASaveOfTheDisksLeftOut() throws IOException {
+    prepare(FIRECRACKER);
+    write("memory.log", "not memory");
+    pauseInto("memory.new", 'x', 1);
+    save(stopped().addOmit("state"));
+    pause(2);
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining("lacks pages");
+    pause(1, 2);
+    assertThat(warnings(save(paused()))).isEmpty();
+  }
+
+  @Test
+  void firstDiffCannotFollowTheLossOfTheDirectorysRecord() throws IOException {
+    prepare(FIRECRACKER);
+    save(stopped());
+    DurableFiles.deleteRecursively(home.resolve("records"));
+    restart();
+    write("disk", "later");
+    save(stopped());
+    pause(1);
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining("lost its record");
+  }
+
+  @Test
+  void rebootDoesNotHideALaterAttemptThatWasNotRead() throws IOException {
+    prepare(FIRECRACKER);
+    bootId = "second boot";
+    restart();
+    records.recordUnread(vm.toString(), paused().getFilesList());
+    pause(1);
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining("could not read");
   }
 }

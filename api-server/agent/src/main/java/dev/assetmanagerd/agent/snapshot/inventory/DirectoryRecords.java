@@ -222,11 +222,19 @@ public final class DirectoryRecords {
 
   void doubtNextDiff(DirectoryRecord found) {
     DirectoryRecord record = found;
-    while (record != null
-        && record.getDiffDoubt().isEmpty()
-        && !putIf(record.toBuilder().setDiffDoubt(UNREAD).build(), Optional.of(record)::equals)) {
+    while (record != null && !mayLackAttempts(record)) {
+      String doubt =
+          record.getDiffDoubt().isEmpty() ? UNREAD : record.getDiffDoubt() + ", and " + UNREAD;
+      if (putIf(record.toBuilder().setDiffDoubt(doubt).build(), Optional.of(record)::equals)) {
+        return;
+      }
       record = records.get(record.getIdentity());
     }
+  }
+
+  /** Whether the VMM may have written pages for a save that the record does not show. */
+  public static boolean mayLackAttempts(DirectoryRecord record) {
+    return record.getDiffDoubt().endsWith(UNREAD) || record.getDiffDoubt().equals(LOST);
   }
 
   /** The records of the directories that were there at the last sweep. */

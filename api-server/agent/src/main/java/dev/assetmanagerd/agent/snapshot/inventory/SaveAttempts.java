@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -77,11 +78,14 @@ final class SaveAttempts {
       }
     }
     // Before the first save of the memory its size is unknown, so only names can tell.
-    for (String name :
-        Maps.filterValues(input.request().roles(), FileRole.MEMORY::equals).keySet()) {
+    for (String name : memoryNames(input)) {
       if (!pages.containsKey(name) && KnownSets.file(record.getLast(), name).isEmpty()) {
         for (FileFacts file :
-            unnamedMemory(input, other -> FileRole.of(other.name(), true) == FileRole.MEMORY)) {
+            unnamedMemory(
+                input,
+                other ->
+                    FileRole.of(other.name(), true) == FileRole.MEMORY
+                        && !NewDisks.isAuxiliary(other.name()))) {
           pages.merge(name, directory.file(file.name()).data(), Diffs::union);
         }
       }
@@ -89,7 +93,25 @@ final class SaveAttempts {
     return pages;
   }
 
-  /** Finds new files that look like memory, in case the caller has named the wrong source. */
+  /** A call that names no memory may still follow a snapshot. */
+  private static Set<String> memoryNames(SaveInput input) {
+    Set<String> named =
+        Maps.filterValues(input.request().roles(), FileRole.MEMORY::equals).keySet();
+    return named.isEmpty() && input.memory().isEmpty() ? Set.of("memory") : named;
+  }
+
+  private static boolean isSavedAsKnownFile(FileFacts source, SaveInput input) {
+    return input.files().stream()
+        .filter(file -> file.source().equals(source))
+        .anyMatch(
+            file ->
+                file.role() == FileRole.DISK
+                    || KnownSets.file(input.record().getLast(), file.name()).isPresent());
+  }
+
+  /**
+   * Finds new files that look like memory, in case the caller has left them out or misnamed them.
+   */
   private static List<FileFacts> unnamedMemory(SaveInput input, Predicate<FileFacts> likeMemory) {
     DirectoryRecord record = input.record();
     Map<String, Placed> latest =
@@ -97,7 +119,8 @@ final class SaveAttempts {
     long since = latest.values().stream().mapToLong(Placed::getModifiedNanos).max().orElse(0);
     return input.inventory().files().values().stream()
         .filter(
-            file -> FileRole.of(file.name(), true) != FileRole.DISK && !input.isSource(file.name()))
+            file ->
+                FileRole.of(file.name(), true) != FileRole.DISK && !isSavedAsKnownFile(file, input))
         .filter(file -> likeMemory.test(file) && file.modifiedNanos() >= since)
         .filter(
             file ->

@@ -12,8 +12,14 @@ import java.util.Map;
  * A file that a save includes, as it is in the VM's directory.
  *
  * @param data the ranges that are not holes
+ * @param mayHaveAddedZeros whether it is a diff whose zeros may come from the file system
  */
-public record SaveFile(SnapshotFile requested, FileFacts source, FileRole role, List<Data> data) {
+public record SaveFile(
+    SnapshotFile requested,
+    FileFacts source,
+    FileRole role,
+    List<Data> data,
+    boolean mayHaveAddedZeros) {
   /** Its name in the save. */
   public String name() {
     return requested.getName();

@@ -38,7 +38,8 @@ public record SaveInput(
                 file,
                 source,
                 role == FileRole.UNKNOWN && source.is(Trait.QEMU_STATE) ? FileRole.STATE : role,
-                dataOf(directory.file(source.name()), file.getDiff())));
+                dataOf(directory.file(source.name()), file.getDiff()),
+                directory.file(source.name()).mayHaveAddedZeros()));
       }
     }
     return new SaveInput(

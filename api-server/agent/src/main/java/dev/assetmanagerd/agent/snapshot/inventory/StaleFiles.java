@@ -82,7 +82,9 @@ final class StaleFiles {
           List<Data> sample =
               Lists.transform(
                   Lists.partition(data, 1 + data.size() / SAMPLED_RANGES), part -> part.get(0));
-          stale.put(file.stamp().getIdentity(), KnownSets.diff(sample).build());
+          stale.put(
+              file.stamp().getIdentity(),
+              KnownSets.diff(sample).setModifiedNanos(file.modifiedNanos()).build());
         }
       }
     }

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 public record PendingFile(
     SnapshotJournal journal, Publication entry, PendingFiles files, String name) {
   private static final Logger log = LoggerFactory.getLogger(PendingFile.class);
-private static final String NO_PARENT = "its parent's file is damaged, and has no other copy: ";
+  private static final String NO_PARENT = "its parent's file is damaged, and has no other copy: ";
 
   public Path path(Form form) {
     return files.path(name, form);
@@ -127,11 +127,16 @@ private static final String NO_PARENT = "its parent's file is damaged, and has n
   }
 
   /** Repeats a pass over the forms of this file, until one has given it the accepted bytes. */
-  public void read(Pass pass) throws IOException { read(pass, Optional.empty()); }
+  public void read(Pass pass) throws IOException {
+    read(pass, Optional.empty());
+  }
 
-/** @param output what the pass writes. It is emptied before the parent is merged, or a damaged chain would fill the disk with one copy for each save */
-private void read(Pass pass, Optional<Path> output) throws IOException {
-files.losses.remove(name);
+  /**
+   * @param output what the pass writes. It is emptied before the parent is merged, or a damaged
+   *     chain would fill the disk with one copy for each save
+   */
+  private void read(Pass pass, Optional<Path> output) throws IOException {
+    files.losses.remove(name);
     if (isInherited()) {
       try (LocalBlob plain = hold()) {
         var unused = pass.read(Layers.of(plain.path()));
@@ -153,8 +158,10 @@ files.losses.remove(name);
         return;
       }
     }
-    if (output.isPresent()) { Files.write(output.get(), new byte[0]); }
-try (LocalBlob parent = fetchParent()) {
+    if (output.isPresent()) {
+      Files.write(output.get(), new byte[0]);
+    }
+    try (LocalBlob parent = fetchParent()) {
       if (!readsAcceptedBytes(
           pass,
           () -> Layers.of(parent.path()).with(diff()),
@@ -336,7 +343,11 @@ try (LocalBlob parent = fetchParent()) {
     } catch (StatusRuntimeException e) {
       throw switch (e.getStatus().getCode()) {
         case NOT_FOUND, DATA_LOSS ->
-            lost(NO_PARENT + Iterables.getLast(Splitter.on(NO_PARENT).split(String.valueOf(e.getStatus().getDescription()))));
+            lost(
+                NO_PARENT
+                    + Iterables.getLast(
+                        Splitter.on(NO_PARENT)
+                            .split(String.valueOf(e.getStatus().getDescription()))));
         default -> e;
       };
     }
@@ -385,7 +396,9 @@ try (LocalBlob parent = fetchParent()) {
       read(
           bytes -> {
             files.room.freeDisk(bytes.dataBytes());
-            return bytes.writeTo(target); }, Optional.of(target));
+            return bytes.writeTo(target);
+          },
+          Optional.of(target));
       return target;
     } catch (IOException | RuntimeException e) {
       DurableFiles.discard(target);
@@ -405,13 +418,16 @@ try (LocalBlob parent = fetchParent()) {
 
   private StatusRuntimeException lost(String why) {
     files.trusted.clear();
-    StatusRuntimeException loss = ErrorReason.SAVE_DAMAGED.error(
-        "file %s of snapshot %s in %s is lost: %s"
-            .formatted(
-                ApiErrors.quoted(name),
-                ApiErrors.quoted(entry.getSet().getId()),
-                files.directory(),
-                why),
-        Map.of("save_id", entry.getSet().getId())); files.losses.put(name, loss); return loss;
+    StatusRuntimeException loss =
+        ErrorReason.SAVE_DAMAGED.error(
+            "file %s of snapshot %s in %s is lost: %s"
+                .formatted(
+                    ApiErrors.quoted(name),
+                    ApiErrors.quoted(entry.getSet().getId()),
+                    files.directory(),
+                    why),
+            Map.of("save_id", entry.getSet().getId()));
+    files.losses.put(name, loss);
+    return loss;
   }
 }

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.agent.snapshot.journal;
 
-import io.grpc.StatusRuntimeException;
 import com.google.common.base.Ascii;
 import com.google.common.collect.ImmutableSet;
 import com.google.common.collect.Sets;
@@ -24,6 +23,7 @@ import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import dev.assetmanagerd.storage.stream.ContentDigests;
+import io.grpc.StatusRuntimeException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -83,9 +83,8 @@ public final class PendingFiles {
   public final CacheRoom room;
   public final TrustedFiles trusted = new TrustedFiles();
 
-/** Why the last read of a file has failed, by its name in the set. */
-final Map<String, StatusRuntimeException> losses = new ConcurrentHashMap<>();
-
+  /** Why the last read of a file has failed, by its name in the set. */
+  final Map<String, StatusRuntimeException> losses = new ConcurrentHashMap<>();
 
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);

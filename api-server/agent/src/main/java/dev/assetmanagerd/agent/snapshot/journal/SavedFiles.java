@@ -60,9 +60,11 @@ public record SavedFiles(SnapshotJournal journal, DurableSets durableSets) {
 
   /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
   LocalBlob holdVerified(KnownSet set, String name) throws IOException {
-// Otherwise each save of a damaged chain would read all earlier ones again.
-var loss = pendingFile(set, name).map(file -> file.files().losses.get(name));
-if (loss.isPresent()) { throw loss.get(); }
+    // Otherwise each save of a damaged chain would read all earlier ones again.
+    var loss = pendingFile(set, name).map(file -> file.files().losses.get(name));
+    if (loss.isPresent()) {
+      throw loss.get();
+    }
     Optional<LocalBlob> pending = holdPending(set, name);
     return pending.isPresent()
         ? pending.get()

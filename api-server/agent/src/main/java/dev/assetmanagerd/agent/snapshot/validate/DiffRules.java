@@ -11,6 +11,8 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.storage.file.Ext4Options;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,6 +84,15 @@ record DiffRules(VmHistory history, Findings findings) {
                   ? ". If this is still the diff of that save, set assume_consistent (--assume-consistent)"
                   : ""));
     }
+    if (file.mayHaveAddedZeros()) {
+      findings.warn(
+          WarningReason.SAVE_DOUBTFUL.of(
+              quoting(
+                      "if any part of the diff %s was preallocated, ext4 may have added its pages of zeros; to rule that out, ",
+                      name)
+                  + Ext4Options.REMEDY,
+              Map.of("file", name)));
+    }
     return KnownSets.diff(file.data()).addAllParents(bases).build();
   }
 
@@ -121,18 +132,18 @@ record DiffRules(VmHistory history, Findings findings) {
             name,
             "%s has holes, as a diff has, but the VM's last save lacks the memory that would fill them; take a full snapshot"
                 + IF_COMPLETE);
-      } else if (lacksSkippedPages(file)) {
+      } else if (lacksSkippedPages(file) || lacksMisnamedPages(file)) {
         findings.rejectOrDoubt(ErrorReason.DIFF_UNUSABLE, certain, name, LACKS_PAGES + IF_COMPLETE);
       } else if (certain && hasStalePages(file)) {
         throw rejected(
             ErrorReason.DIFF_UNUSABLE, "files: " + STALE + IF_COMPLETE, file.source().name());
-      } else if (record.getDiffDoubt().equals(DirectoryRecords.UNREAD)
+      } else if (DirectoryRecords.mayLackAttempts(record)
           && !history.request().assumesConsistency()) {
         findings.doubt(
             ErrorReason.DIFF_UNUSABLE,
             name,
             quoting("%s has holes, and may lack pages, because ", name)
-                + DirectoryRecords.UNREAD
+                + record.getDiffDoubt()
                 + "; take a full snapshot"
                 + IF_COMPLETE);
       }
@@ -149,6 +160,13 @@ record DiffRules(VmHistory history, Findings findings) {
   private boolean lacksSkippedPages(SaveFile file) {
     return !covers(
         file, history.record().getSkippedDiffsOrDefault(file.name(), Diff.getDefaultInstance()));
+  }
+
+  /** Until memory has been saved, each attempt may give it another name. */
+  private boolean lacksMisnamedPages(SaveFile file) {
+    return KnownSets.file(history.parent(), file.name()).isEmpty()
+        && !history.skippedUnderOtherNames().values().stream()
+            .allMatch(pages -> covers(file, pages));
   }
 
   private boolean hasStalePages(SaveFile file) {

@@ -100,11 +100,15 @@ public final class Validation {
         // A new disk beside the old memory says nothing about the base of the next diff.
         // Dropping the memory does not bring back the pages of an attempt that was never read.
         if (file.role() != FileRole.DISK
-            || (input.vmmFiles().isEmpty()
-                && !record.getDiffDoubt().equals(DirectoryRecords.UNREAD))) {
+            || (input.vmmFiles().isEmpty() && !DirectoryRecords.mayLackAttempts(record))) {
           next.clearDiffDoubt();
         }
       }
+    }
+    if (input.memory().stream().anyMatch(history::isSuperseded)) {
+      next.setDiffDoubt("that save is older than the VMM's last snapshot");
+    } else if (input.memory().stream().anyMatch(file -> file.isNewTo(record))) {
+      history.skippedUnderOtherNames().keySet().forEach(next::removeSkippedDiffs);
     }
     next.clearVmmSources()
         .addAllVmmSources(

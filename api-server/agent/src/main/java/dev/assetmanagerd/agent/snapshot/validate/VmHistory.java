@@ -11,6 +11,7 @@ import dev.assetmanagerd.agent.snapshot.inventory.SaveFile;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveInput;
 import dev.assetmanagerd.agent.snapshot.inventory.SaveRequest;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.client.ErrorReason;
@@ -114,6 +115,22 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
   /** Whether a file is still the one that was prepared under a name. */
   boolean isAsPrepared(String name, FileFacts file) {
     return record().hasPrepared() && file.isUnchangedSince(record().getPlacedMap().get(name));
+  }
+
+  /** The pages of failed attempts under names that this save does not use. */
+  Map<String, Diff> skippedUnderOtherNames() {
+    return Maps.filterKeys(
+        record().getSkippedDiffsMap(), name -> !request().roles().containsKey(name));
+  }
+
+  /** Whether memory replaces that of the last save, although the VMM has written newer memory. */
+  boolean isSuperseded(SaveFile memory) {
+    if (!memory.isNewTo(record())) {
+      return record().containsPublished(memory.name())
+          && !memory.isUnchangedSince(record().getPublishedMap());
+    }
+    Diff stale = record().getStaleFilesMap().get(memory.source().stamp().getIdentity());
+    return stale != null && stale.getModifiedNanos() == memory.source().modifiedNanos();
   }
 
   /** Whether the VM has its own, writable copy of a file of the origin. */
