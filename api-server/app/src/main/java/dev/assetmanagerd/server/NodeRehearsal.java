@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import com.google.common.collect.ObjectArrays;
 import com.google.common.io.Closer;
+import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigText;
 import dev.assetmanagerd.config.NodeConfig;
@@ -117,7 +118,12 @@ public final class NodeRehearsal {
 
   static void command(List<Integer> ports, String... words) throws IOException {
     String[] arguments = ObjectArrays.concat(words, "--endpoint=127.0.0.1:" + ports.get(0));
-    if (Main.commandLineFor(arguments).execute(arguments) != 0) {
+    // A rehearsal gets only idle CPU, so on a busy host its first connections time out.
+    int code = ExitCodes.UNAVAILABLE;
+    for (int attempt = 0; attempt < 10 && code == ExitCodes.UNAVAILABLE; attempt++) {
+      code = Main.commandLineFor(arguments).execute(arguments);
+    }
+    if (code != 0) {
       throw new IOException(String.join(" ", words) + " has failed");
     }
   }
