@@ -6,6 +6,7 @@ all:
     ansible_python_interpreter: /usr/bin/python3
     assetmanagerd_require_clock_sync: false
     assetmanagerd_min_free_bytes: 1073741824
+    assetmanagerd_ready_timeout: 900
     assetmanagerd_java_options: -XX:TieredStopAtLevel=1
     assetmanagerd_agent_java_options: -XX:TieredStopAtLevel=1
 # Their share is no NFS.
