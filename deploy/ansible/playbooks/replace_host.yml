@@ -34,14 +34,14 @@
         tasks_from: verify
 
 - name: Install the proxy for clients
-  hosts: "{{ assetmanagerd_new_host | default('none') }}:&{{ assetmanagerd_proxy_group | default('assetmanagerd_proxy') }}"
+  hosts: "{{ groups[assetmanagerd_proxy_group | default('assetmanagerd_proxy')] | default([]) | intersect([assetmanagerd_new_host | default('')]) or '!all' }}"
   become: true
   gather_facts: false
   roles:
     - role: assetmanagerd.cluster.assetmanagerd_proxy
 
 - name: Install the agent
-  hosts: "{{ assetmanagerd_new_host | default('none') }}:&{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  hosts: "{{ groups[assetmanagerd_agent_group | default('assetmanagerd_agent')] | default([]) | intersect([assetmanagerd_new_host | default('')]) or '!all' }}"
   become: true
   gather_facts: false
   roles:

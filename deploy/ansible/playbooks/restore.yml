@@ -24,6 +24,12 @@
         name: assetmanagerd.cluster.assetmanagerd
         tasks_from: dependents
 
+    - name: See that the cluster is lost, before a running node gets other options
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: lost
+      when: assetmanagerd__running
+
     - name: Install the package
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd
@@ -77,7 +83,9 @@
     - role: assetmanagerd.cluster.assetmanagerd_proxy
 
 - name: Install the agents on the hosts of nodes
-  hosts: "{{ assetmanagerd_group | default('assetmanagerd') }}:&{{ assetmanagerd_agent_group | default('assetmanagerd_agent') }}"
+  hosts: >-
+    {{ groups[assetmanagerd_agent_group | default('assetmanagerd_agent')] | default([])
+       | intersect(groups[assetmanagerd_group | default('assetmanagerd')] | default([])) or '!all' }}
   become: true
   gather_facts: false
   roles:

@@ -83,6 +83,11 @@
   max_fail_percentage: 0
   gather_facts: false
   tasks:
+    - name: Leave out a host that has died since its check
+      ansible.builtin.import_role:
+        name: assetmanagerd.cluster.assetmanagerd
+        tasks_from: reach
+
     - name: Upgrade the agent
       ansible.builtin.import_role:
         name: assetmanagerd.cluster.assetmanagerd_agent

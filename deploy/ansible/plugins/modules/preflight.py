@@ -24,12 +24,26 @@ options:
   options: {type: str, description: The text of its new file of options.}
   secrets: {type: dict, description: The texts of the new files in the directory of secrets.}
   store: {type: str, choices: [unchecked, readable, own], description: What the blob store must be.}
+  keeps_data: {type: bool, description: Whether the service must be able to use the data that it has.}
 """
 
 SECRETS = "/etc/assetmanagerd/secrets"
-OPTION_FILES = ("/etc/assetmanagerd/assetmanagerd.env", "/etc/assetmanagerd/agent.env")
+NODE, AGENT = "assetmanagerd.service", "assetmanagerd-agent.service"
+OPTION_FILES = {NODE: "/etc/assetmanagerd/assetmanagerd.env", AGENT: "/etc/assetmanagerd/agent.env"}
 LAUNCHER = "/usr/lib/assetmanagerd/assetmanagerd"
 USAGE, CONFLICT = 2, 5
+FIRST_VERSION_OF_LEVEL = {10: "0.3~"}
+# What a service keeps, the option for its directory, its files there, and the ids that it belongs to.
+DATA = {
+    NODE: [("the node's data", "DATA_DIR", "node.json", ["NODE_ID", "CLUSTER_ID"])],
+    AGENT: [("claims on VMs", "AGENT_DIR", "claims/*", ["HOST_ID"]),
+            ("pending saves", "CACHE_DIR", "pending/*/entry", ["HOST_ID"])],
+}
+
+
+def parse_options(text):
+    found = re.findall(r"(?m)^UNKEY_ASSETMANAGERD_(\w+)=(.*)", text)
+    return {"AGENT_DIR": "/var/lib/assetmanagerd-agent", **{name: value.strip("\"' ") for name, value in found}}
 
 
 class Preflight:
@@ -76,20 +90,55 @@ class Preflight:
         self.output("apt-get", "download", "assetmanagerd=" + self.given["package_version"], cwd=str(place))
         return str(next(place.glob("*.deb")))
 
-    def check_version(self, wanted, installed):
-        def is_older_than(other):
-            return self.run("dpkg", "--compare-versions", wanted, "lt", other)[0] == 0
+    def is_older(self, version, other):
+        return self.run("dpkg", "--compare-versions", version, "lt", other)[0] == 0
 
+    def check_version(self, wanted, installed):
         cluster = self.given["cluster_versions"]
-        if installed and is_older_than(installed):
+        if installed and self.is_older(wanted, installed):
             newer = f"this host has {installed}"
-        elif cluster and all(map(is_older_than, cluster)):
+        elif cluster and all(self.is_older(wanted, other) for other in cluster):
             newer = f"the nodes have {', '.join(sorted(set(cluster)))}"
         else:
             return
         self.module.fail_json(
             msg=f"The package is too old: it has version {wanted}, but {newer}. Name the current package in the "
             "inventory. To downgrade, run the playbook upgrade with assetmanagerd_package_version.")
+
+    def check_downgrade(self, wanted):
+        """Passes if no node answers, because the downgrade may be the remedy."""
+        status = self.run(LAUNCHER, "cluster", "status", "-o", "json", "--timeout", "30s")[1]
+        reached = max(map(int, re.findall(r'"formatLevel": *(\d+)', status)), default=0)
+        if any(level <= reached and self.is_older(wanted, first) for level, first in FIRST_VERSION_OF_LEVEL.items()):
+            self.module.fail_json(
+                msg=f"The package is too old: version {wanted} cannot read the cluster's format level {reached}. "
+                "Set assetmanagerd_package_version to the current version in the inventory.")
+
+    def check_data(self, old, new):
+        for what, directory, pattern, ids in DATA[self.given["unit"]]:
+            had, has = (directory in each and any(pathlib.Path(each[directory]).glob(pattern)) for each in (old, new))
+            for name in ids if has else [directory]:  # the operator may have copied the directory
+                if had and name in old and old[name] != new.get(name):
+                    self.module.fail_json(
+                        msg=f"{name} would change from {old[name]} to {new.get(name)}, but {old[directory]} holds "
+                        f"{what}. Keep the value. If the change is intended, set assetmanagerd_check_data=false.")
+
+    def check_backup_keys(self, old, new):
+        """The check of the store misses keys that only backups use."""
+        keys = {"S3_ACCESS_KEY_ID_FILE", "S3_SECRET_ACCESS_KEY_FILE"}
+        if new.get("BACKUP_LOCATION", "").startswith("s3:") and keys & (old.keys() - new.keys()):
+            self.module.fail_json(
+                msg=f"The node would lose its keys for {new['BACKUP_LOCATION']}. Set assetmanagerd_s3_access_key_id "
+                "and assetmanagerd_s3_secret_access_key. If it needs none, set assetmanagerd_check_store=false.")
+
+    def check_changes(self):
+        file = pathlib.Path(OPTION_FILES[self.given["unit"]])
+        old = parse_options(file.read_text(encoding="utf-8", errors="replace") if file.exists() else "")
+        new = parse_options(self.given["options"])
+        if self.given["keeps_data"]:
+            self.check_data(old, new)
+        if self.given["store"] != "unchecked":
+            self.check_backup_keys(old, new)
 
     def extract(self, package):
         root = str(self.directory("/var/tmp") / "root")
@@ -115,7 +164,7 @@ class Preflight:
                             "--property=Environment,EnvironmentFiles,SupplementaryGroups,NetworkNamespacePath")
         for line in shown.splitlines():
             file = re.fullmatch(r"EnvironmentFiles=(.*) \(ignore_errors=\w+\)", line)
-            if file and file[1] not in OPTION_FILES:
+            if file and file[1] not in OPTION_FILES.values():
                 command.append("--property=EnvironmentFile=-" + file[1])
             elif not file and line.partition("=")[2]:
                 command.append("--property=" + line)
@@ -127,6 +176,14 @@ class Preflight:
             code, out, err = self.run(*program, "config", "print")
         if code != 0:
             self.module.fail_json(msg=f"The new options are rejected: {(err or out).strip()}")
+
+    def check_java_options(self, service):
+        """Commands do not get these. Java exits at the first unknown option, so the last one keeps it from starting."""
+        script = ('"${JAVA_HOME:+$JAVA_HOME/bin/}java" -XX:+UnlockDiagnosticVMOptions $ASSETMANAGERD_JAVA_OPTS '
+                  "-XX:+EndOfOptions -version 2>&1")
+        code, out, _ = self.run(*service, "/bin/sh", data=script)
+        if code != 0 and "EndOfOptions" not in out:
+            self.module.fail_json(msg=f"The new options are rejected by Java: {out.strip()}")
 
     def check_store(self, program):
         # Older programs lack the option, or the whole command.
@@ -153,6 +210,9 @@ class Preflight:
         if wanted and not self.given["allow_older"]:
             self.check_version(wanted, installed)
         if installed:  # the other checks need Java and the package's users
+            if self.given["unit"] == NODE and self.given["keeps_data"] and self.is_older(wanted, installed):
+                self.check_downgrade(wanted)
+            self.check_changes()
             self.check_configuration(self.extract(package) if package else LAUNCHER)
         return {"installed": bool(installed), "other_package": other,
                 "same_version": bool(package) and wanted == installed}
@@ -160,6 +220,7 @@ class Preflight:
     def check_configuration(self, launcher):
         service = self.as_service(self.stage_options())
         program = ["/bin/bash", launcher]  # /var/tmp may be mounted noexec
+        self.check_java_options(service)
         self.check_options(service + program)
         if self.given["store"] != "unchecked":
             self.check_store(service + ["--uid=assetmanagerd", "--gid=assetmanagerd",
@@ -177,6 +238,7 @@ def main():
         "options": {"type": "str", "no_log": True},
         "secrets": {"type": "dict", "no_log": True},
         "store": {"type": "str", "choices": ["unchecked", "readable", "own"]},
+        "keeps_data": {"type": "bool"},
     })
     with contextlib.ExitStack() as cleanup:
         module.exit_json(changed=False, **Preflight(module, cleanup).check())

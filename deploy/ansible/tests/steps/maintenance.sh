@@ -15,12 +15,15 @@ rejected() { # HOST PLAYBOOK WORDS OPTION...
 agent_metrics() { curl -fsS --noproxy '*' "http://$NET.1$1:9468/metrics"; } # HOST
 
 step_preflight() {
-  step "misspelled options and a wrong store are rejected before a new package is installed, also in a dry run"
+  step "misspelled options, and a wrong store, id or directory are rejected before a new package is installed, also in a dry run"
   repack "$WORK/files/next.deb" later sed -i 's/^Version:.*/&+later/' DEBIAN/control
   local options=("${upgrade[@]}" -e assetmanagerd_package_file=files/later.deb)
   rejected 2 upgrade BACKUP_LOCATON "${options[@]}" --limit n2 --check -e '{"assetmanagerd_config": {"BACKUP_LOCATON": "file:///mnt/backups"}}'
   rejected 5 upgrade MAX_CACHE_SISE "${options[@]}" --limit vm1 -e '{"assetmanagerd_agent_config": {"MAX_CACHE_SISE": "1GiB"}}'
   rejected 2 upgrade "cannot use its store" "${options[@]}" --limit n2 -e '{"assetmanagerd_config": {"LOCAL_STORAGE_PATH": "/srv/assetmanagerd/blobs"}}'
+  rejected 2 upgrade "option 'UseG1GCC'" "${options[@]}" --limit n2 -e assetmanagerd_java_options=-XX:+UseG1GCC
+  rejected 2 upgrade "NODE_ID would change" "${options[@]}" --limit n2 -e assetmanagerd_node_id=renamed
+  rejected 2 upgrade "DATA_DIR would change" "${options[@]}" --limit n2 -e assetmanagerd_data_dir=/var/lib/mistyped
 }
 
 step_s3_keys() {
@@ -40,6 +43,8 @@ END
   AWS_ACCESS_KEY_ID='' AWS_SECRET_ACCESS_KEY='' rejected 4 site "cannot use its store" "${options[@]}"
   AWS_ACCESS_KEY_ID=test-key AWS_SECRET_ACCESS_KEY=mistyped rejected 4 site "cannot use its store" "${options[@]}"
   ! grep mistyped "$WORK/site.log" || fail "site prints a key"
+  sed -i 's|STORAGE_BACKEND: s3|BACKUP_LOCATION: "s3://backups", LOCAL_STORAGE_PATH: /mnt/vm-assets|' "$WORK/keys.yml"
+  AWS_ACCESS_KEY_ID='' AWS_SECRET_ACCESS_KEY='' rejected 4 site "would lose its keys" "${options[@]}"
   kill "$server"
   bare_host 4
 }
@@ -52,6 +57,7 @@ step_stale_inventory() {
   play site "${options[@]}" -e assetmanagerd_certificate_days=367 -e assetmanagerd_renew_days=366
   [[ $(on 2 sha256sum /etc/assetmanagerd/tls/node.crt) != "$before" ]] || fail "site has renewed nothing"
   rejected 2 upgrade "The package is too old" "${options[@]}"
+  rejected 2 upgrade "cannot read the cluster's format level" "${options[@]}" -e assetmanagerd_package_version=0.0.1
 }
 
 step_java_update() {
@@ -123,6 +129,7 @@ step_hanging_share() {
 step_reloads() {
   step "no call of metald fails during ${RELOADS:=20} reloads of its agent"
   begin_metald
+  hurry_metald 5
   for _ in $(seq "$RELOADS"); do on 5 systemctl reload assetmanagerd-agent; done
   end_metald
 }

@@ -26,7 +26,7 @@ step_quick_upgrade() {
   await agent_is_listed
   # Not every release has a new level.
   if cli 1 cluster upgrade-check | grep 'all nodes know'; then refused format_level "(vm1)"; fi
-  play upgrade "${upgrade[@]}" --limit assetmanagerd_agent
+  upgrade_under_metald 5 --limit assetmanagerd_agent
   play format_level
   end_metald
   for host in 1 2 3; do runs_next_package "$host" assetmanagerd; done

@@ -5,8 +5,6 @@ lone_node() { # HOST INVENTORY: a cluster of one node, on the shared store
 assetmanagerd:
   hosts:
     n$1: {ansible_host: $NET.1$1}
-assetmanagerd_agent:
-  hosts: {}
 all:
   vars:
     assetmanagerd_cluster_id: rehearsed
@@ -23,6 +21,7 @@ step_rehearsal() {
   play site
   on 1 'mkdir /root/app && echo kernel >/root/app/vmlinux && assetmanagerd set upload /root/app --shared vmlinux --empty disk=16MiB --id app'
   play backup -e assetmanagerd_backup_to="$WORK/files/production.tar.gz"
+  rejected 1 restore "whether the cluster still lives" "${from[@]}"
 
   inventories=(rehearsal)
   refused restore "Another cluster still uses this store" "${from[@]}"

@@ -18,10 +18,11 @@ step_replace_host() {
   step "replace_host: a host is lost, and a bare one takes its place in spite of two failed runs"
   local options=(-e assetmanagerd_new_host=n3 "${upgrade[@]}")
   bare_host 3
+  refused replace_host "n2 is still in the inventory" "${options[@]}" -e assetmanagerd_replaced_node=n2
   rejected 3 replace_host "The package is too old" "${options[@]}" -e assetmanagerd_package_file=files/older.deb
   cli 1 cluster members -o json | grep '"n3"' || fail "the member was removed"
-  # The preflight does not try the options of the node's JVM.
-  refused replace_host "n3 is not ready" "${options[@]}" -e assetmanagerd_java_options=-XX:+Misspelled
+  # The preflight accepts this option, but it exceeds the largest heap.
+  refused replace_host "n3 is not ready" "${options[@]}" -e assetmanagerd_java_options=-Xms1g
   play replace_host "${options[@]}"
   rejected 3 replace_host "has a node with data" "${options[@]}"
   as_in_the_inventory
@@ -62,6 +63,7 @@ step_retire_host() {
   on 1 'mkdir -p /root/app && echo kernel >/root/app/vmlinux && assetmanagerd set upload /root/app --shared vmlinux --empty disk=16MiB --id app'
   cli 1 vm create last --from app
   await on 5 assetmanagerd vm prepare last "${vm[@]}" "${agent[@]}"
+  rejected 5 upgrade "HOST_ID would change" "${upgrade[@]}" --limit vm1 -e assetmanagerd_agent_host_id=renamed
   refused retire_host "it owns last" "${options[@]}" -e assetmanagerd_agent_drain_timeout=10s
   on 5 assetmanagerd vm save last --release --no-wait "${agent[@]}"
   play retire_host "${options[@]}"

@@ -37,14 +37,29 @@ begin_vms() {
     on "$host" python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald$host.log" 2>&1 &
     loads+=($!)
   done
-  more_vms
+  for host in 1 5; do await has_vms "$host" 2; done
 }
 
 begin_metald() { # on host 5
   on_stdin 5 'cat >/root/metald' <"$here/metald"
   on 5 python3 /root/metald 8093 /srv/assetmanagerd/jails >"$WORK/metald5.log" 2>&1 &
   metald_client=$!
-  await has_vms 5 4
+  await has_vms 5 2
+}
+
+hurry_metald() { on "$1" pkill -USR1 -f /root/metald; } # HOST
+
+upgrade_under_metald() { # HOSTS OPTION...: metald hurries on these hosts once their agents are about to be replaced
+  local playbook host
+  : >"$WORK/upgrade.log"
+  play upgrade "${upgrade[@]}" "${@:2}" &
+  playbook=$!
+  until grep -q "newer than the agent's process" "$WORK/upgrade.log"; do
+    kill -0 "$playbook" || fail "upgrade has not reached the agents"
+    sleep 1
+  done
+  for host in $1; do hurry_metald "$host"; done
+  wait "$playbook" || fail "upgrade has failed"
 }
 
 end_metald() {
@@ -86,7 +101,7 @@ step_upgrade() {
   for host in 1 5; do "$here/hosts" weigh "$host" 10; done
   begin_vms
   begin_load
-  play upgrade "${upgrade[@]}"
+  upgrade_under_metald "1 5"
   ! grep 'a call may fail' "$WORK/upgrade.log" || fail "an agent has accepted connections while it stopped"
   grep -q 'Waiting for assetmanagerd-classes' "$WORK/upgrade.log" || fail "upgrade does not say what it waits for"
   for host in 1 5; do
@@ -114,6 +129,10 @@ step_upgrade() {
 
 step_format_level() {
   step "format_level: the cluster uses what its program knows"
+  if cli 1 cluster upgrade-check | grep 'all nodes know'; then
+    echo "assetmanagerd_agent: {hosts: {dead: }}" >"$WORK/dead.yml"
+    refused format_level "The agent of dead is not connected" -i "$WORK/dead.yml"
+  fi
   play format_level
   cli 1 cluster upgrade | grep already || fail "the level was not raised"
   play format_level
@@ -143,6 +162,7 @@ step_agent_handover() {
     kill -0 "$playbook" || fail "upgrade has started no new process"
     sleep 1
   done
+  hurry_metald 5
   await has_vms 5 $(($(vms_of 5) + 44)) # at most two a second
   on 5 rm $paused
   wait "$playbook" || fail "upgrade has failed"

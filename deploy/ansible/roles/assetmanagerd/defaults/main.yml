@@ -47,6 +47,7 @@ assetmanagerd_min_free_bytes: 10737418240
 assetmanagerd_require_clock_sync: true
 assetmanagerd_allow_copies: false
 assetmanagerd_allow_old_agents: false
+assetmanagerd_check_data: true
 assetmanagerd_check_store: true
 assetmanagerd_ready_timeout: 300
 

@@ -155,6 +155,10 @@ argument_specs:
         type: bool
         default: false
         description: Whether nodes and agents serve metrics and health pages on all addresses, instead of loopback.
+      assetmanagerd_check_data:
+        type: bool
+        default: true
+        description: Whether to reject an id, a directory or a downgrade with which a node or an agent could not use its data.
       assetmanagerd_check_store:
         type: bool
         default: true

@@ -17,8 +17,10 @@
 - name: Try the package and the options
   check_mode: false
   vars:
-    # A node creates a local store at its first start.
-    checks_store: "{{ assetmanagerd__of_node and assetmanagerd_check_store | bool and (assetmanagerd__running or assetmanagerd__backend != 'local') }}"
+    # A new cluster creates its directory at its first start.
+    is_new: "{{ assetmanagerd__service.status.UnitFileState | default('') != 'enabled' and assetmanagerd_new_host is undefined }}"
+    has_store: "{{ assetmanagerd__running or assetmanagerd__backend == 's3' or (assetmanagerd__backend == 'nfs' and (assetmanagerd__restores or not is_new)) }}"
+    checks_store: "{{ assetmanagerd__of_node and assetmanagerd_check_store | bool and has_store }}"
     templates: "{{ role_path }}/../{{ 'assetmanagerd' if assetmanagerd__of_node else 'assetmanagerd_agent' }}/templates"
   block:
     - name: Make a place for the package
@@ -57,6 +59,8 @@
                     template_vars={'assetmanagerd__new_options': {}}) }}
         secrets: "{{ assetmanagerd__secrets if assetmanagerd__of_node else {} }}"
         store: "{{ ('readable' if assetmanagerd__restores else 'own') if checks_store else 'unchecked' }}"
+        keeps_data: "{{ assetmanagerd_check_data | bool and not assetmanagerd__restores }}"
+      environment: "{{ assetmanagerd__cli if assetmanagerd__of_node else {} }}"
       register: assetmanagerd__preflight
   always:
     - name: Remove the package of a dry run

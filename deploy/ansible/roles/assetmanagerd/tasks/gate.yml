@@ -3,5 +3,6 @@
 - name: See that the cluster can go on
   ansible.builtin.command: "assetmanagerd cluster upgrade-check --wait 2m --timeout 3m {{ assetmanagerd__without | default('') }}"
   environment: "{{ assetmanagerd__cli }}"
+  register: assetmanagerd__gate
   changed_when: false
   check_mode: false

@@ -1,7 +1,7 @@
 ---
 - name: Try the package and the options
   ansible.builtin.import_tasks: check.yml
-  tags: [preflight, configure]
+  tags: [preflight]
 
 - name: Get the host ready
   ansible.builtin.import_tasks: host.yml

@@ -1,5 +1,11 @@
 ---
 # A new, empty host takes the place of a lost node, with the same name or another. A rerun continues after a failure.
+- name: See that the replaced node has left the inventory
+  ansible.builtin.assert:
+    that: assetmanagerd_replaced_node == assetmanagerd_node_id or assetmanagerd_replaced_node not in assetmanagerd__voter_ids
+    fail_msg: "{{ assetmanagerd_replaced_node }} is still in the inventory. Set assetmanagerd_replaced_node to the lost node, and remove its host."
+    quiet: true
+
 - name: Look for data on the new host
   ansible.builtin.stat:
     path: "{{ assetmanagerd_data_dir }}/node.json"

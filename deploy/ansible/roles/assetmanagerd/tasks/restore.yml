@@ -1,19 +1,8 @@
 ---
-- name: Ask whether the cluster still lives
-  ansible.builtin.command: assetmanagerd cluster members --timeout 20s
-  environment: "{{ assetmanagerd__cli }}"
-  register: assetmanagerd__cluster
-  changed_when: false
-  # 3: nobody leads. 7: no answer in time.
-  failed_when: assetmanagerd__cluster.rc not in [3, 7] and not assetmanagerd_restore_over_living | bool
-
-- name: Stop the node
-  ansible.builtin.systemd:
-    name: assetmanagerd.service
-    state: stopped
-
-- name: Keep that it does not run any more
-  ansible.builtin.import_tasks: running.yml
+# Only now does a new host have the program and its certificates.
+- name: See that the cluster is lost
+  ansible.builtin.import_tasks: lost.yml
+  when: not assetmanagerd__running
 
 - name: Make a place for the backup
   ansible.builtin.file:
@@ -36,6 +25,14 @@
   ansible.builtin.command: "{{ assetmanagerd__as_node }} backup verify {{ assetmanagerd__backup | quote }}"
   changed_when: false
   when: assetmanagerd_restore_from | length > 0
+
+- name: Stop the node
+  ansible.builtin.systemd:
+    name: assetmanagerd.service
+    state: stopped
+
+- name: Keep that it does not run any more
+  ansible.builtin.import_tasks: running.yml
 
 - name: Set the former data aside
   ansible.builtin.shell: |

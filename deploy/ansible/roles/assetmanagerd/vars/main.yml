@@ -100,7 +100,7 @@ assetmanagerd__cli: "{{ {'ASSETMANAGERD_ENDPOINTS': assetmanagerd__endpoints} | 
 assetmanagerd__lacks_apt: "{{ ansible_check_mode and assetmanagerd__apt | default({}) is changed }}"
 
 # In a dry run on a host without the package there is no user to give files to, and nothing to start.
-assetmanagerd__bare: "{{ ansible_check_mode and not assetmanagerd__preflight.installed }}"
+assetmanagerd__bare: "{{ ansible_check_mode and not assetmanagerd__preflight.installed | default(true) }}"
 
 # The command line, asking the other nodes alone.
 assetmanagerd__others: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINTS': assetmanagerd__other_endpoints}) }}"
