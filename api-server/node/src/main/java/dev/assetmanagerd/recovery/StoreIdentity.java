@@ -48,7 +48,7 @@ public final class StoreIdentity {
 
   /**
    * @param store does not itself ask this object
-   * @param workingMembers returns the other members that can use the cluster's store; blocks
+   * @param workingMembers returns the other members that may still have the cluster's store; blocks
    */
   public StoreIdentity(
       RegistryAccess registry, BlobStore store, Supplier<List<String>> workingMembers) {
@@ -178,7 +178,7 @@ public final class StoreIdentity {
     List<String> members = mismatch().isPresent() ? workingMembers.get() : List.of();
     if (!members.isEmpty()) {
       throw ApiErrors.failedPrecondition(
-          "the leader has the wrong store, but the right one is still in use on "
+          "the leader has the wrong store, but the right one is probably still in use on "
               + String.join(", ", members)
               + ". Nothing was changed. Correct the leader's mount, path, bucket or prefix. If the store was lost only seconds ago, try again");
     }

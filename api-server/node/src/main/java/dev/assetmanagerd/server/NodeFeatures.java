@@ -147,7 +147,7 @@ record NodeFeatures(
     CurrentStore blobs = resources.store();
     AssetSettings assets = config.storage().assets().following(stores::inUse);
     var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
-    StoreIdentity identity = blobs.guard(node, members::othersWithStore);
+    StoreIdentity identity = blobs.guard(node, members::othersPossiblyWithStore);
     resources.storeHealth().watch(node, members);
     resources.storeHealth().resignOnWrongStore(node, members, member.local());
     NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);

@@ -57,6 +57,23 @@ public final class MemberStatuses {
         .toList();
   }
 
+  /** Returns the ids of the other members that may still have the cluster's store. Blocks. */
+  public List<String> othersPossiblyWithStore() {
+    return possiblyWithStore(
+        ask(false).join().stream().filter(member -> !member.getNodeId().equals(selfId)).toList());
+  }
+
+  /** A silent member may only be slow, so it counts unless a majority has lost the store. */
+  static List<String> possiblyWithStore(List<NodeStatus> others) {
+    List<NodeStatus> candidates =
+        others.stream().filter(member -> member.getStoreProblem().isEmpty()).toList();
+    boolean majorityLostIt = 2 * candidates.size() <= others.size();
+    return candidates.stream()
+        .filter(member -> !(majorityLostIt && member.getRole().equals(UNREACHABLE)))
+        .map(NodeStatus::getNodeId)
+        .toList();
+  }
+
   private CompletableFuture<NodeStatus> ask(PeerSpec member, boolean includeStateHash) {
     Duration timeout = includeStateHash ? STATE_HASH_TIMEOUT : TIMEOUT;
     CompletableFuture<NodeStatus> status =
