@@ -123,8 +123,9 @@ final class RangedTransfer {
           (plan != null || sizeBytes > options.rangeBytes() / split) && source.hasRanges();
       long rangeBytes = ranged ? options.rangeBytes() / split : sizeBytes;
       while (next < sizeBytes || !running.isEmpty()) {
+        boolean sending = answered.isDone() && !answered.isCompletedExceptionally();
         while (next < sizeBytes
-            && (running.isEmpty() || (answered.isDone() && limit.allowsMore(running.size())))) {
+            && (running.isEmpty() || (sending && limit.allowsMore(running.size())))) {
           long end = Math.min(sizeBytes, next + rangeBytes);
           running.add(begin(part(next, end, ranged ? plan : null)));
           next = end;
