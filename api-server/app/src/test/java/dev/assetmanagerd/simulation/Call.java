@@ -45,15 +45,9 @@ import java.util.stream.Stream;
 record Call<Q extends Message, S extends Message>(
     Script script, Callee callee, MethodDescriptor<Q, S> method, Q request, String key) {
 
-  /** Each of these codes has many causes, so it does not tell a program what to do. */
-  private static final Set<Code> NEED_REASON =
-      Set.of(
-          Code.FAILED_PRECONDITION,
-          Code.NOT_FOUND,
-          Code.ALREADY_EXISTS,
-          Code.ABORTED,
-          Code.RESOURCE_EXHAUSTED,
-          Code.DATA_LOSS);
+  /** Only these codes tell a program what to do: retry, or correct the request. */
+  private static final Set<Code> SELF_EXPLANATORY =
+      Set.of(Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.CANCELLED, Code.INVALID_ARGUMENT);
 
   /** The message is null after an error. */
   record Answer<S>(Status status, ErrorInfo error, S message) {
@@ -155,12 +149,25 @@ record Call<Q extends Message, S extends Message>(
                   error.getMetadataMap(),
                   status.getDescription()));
       assertThat(status.getCode()).as("errors are typed").isNotIn(Code.INTERNAL, Code.UNKNOWN);
-      if (isAboutVms() && NEED_REASON.contains(status.getCode())) {
-        assertThat(Enums.getIfPresent(ErrorReason.class, error.getReason()).or(ErrorReason.OTHER))
-            .as("the reason of %s", status)
-            .isNotEqualTo(ErrorReason.OTHER);
+      if (isAboutVms()) {
+        checkReason(status, error.getReason(), Status.trailersFromThrowable(e));
       }
       return new Answer<>(status, error, null);
+    }
+  }
+
+  private static void checkReason(Status status, String reason, Metadata trailers) {
+    if (!SELF_EXPLANATORY.contains(status.getCode()) || !reason.equals(status.getCode().name())) {
+      assertThat(Enums.getIfPresent(ErrorReason.class, reason).or(ErrorReason.OTHER))
+          .as("the reason of %s", status)
+          .matches(ErrorReason::isDocumented);
+    } else if (status.getCode() == Code.INVALID_ARGUMENT) {
+      // The other three codes may come from the caller's own connection.
+      assertThat(trailers.get(ErrorInfos.TRAILER)).as("the reason of %s", status).isNotNull();
+    } else {
+      assertThat(String.valueOf(status.getDescription()))
+          .as("waiting for another owner has its own reason")
+          .doesNotContain("is not free", "the release of the VM", "has not yet uploaded");
     }
   }
 

@@ -239,6 +239,11 @@ public enum ErrorReason {
     this.keys = ImmutableList.copyOf(keys);
   }
 
+  /** Whether the manual lists this reason, so that servers may send it. */
+  public boolean isDocumented() {
+    return !meaning.isEmpty();
+  }
+
   /** Returns a new error with this reason and its usual code. */
   public StatusRuntimeException error(String message) {
     return error(message, Map.of());

@@ -21,7 +21,7 @@ class ReasonsPageTest {
     StringBuilder wanted = new StringBuilder(page.substring(0, page.indexOf("## Errors")));
     wanted.append("## Errors").append(HEADER);
     for (ErrorReason reason : ErrorReason.values()) {
-      if (!reason.meaning.isEmpty()) {
+      if (reason.isDocumented()) {
         wanted.append(row(reason.name(), reason.meaning, reason.remedy, reason.keys));
       }
     }
