@@ -53,8 +53,9 @@ stage_lint() {
   deploy/ansible/check
   shellcheck -x .ci/* proto/generate-* cluster-tests/clients/run-examples.sh cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
     api-server/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
-    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release
-  flake8 --max-line-length 120 docs/examples proto/openapi deploy/ansible/{roles,plugins} deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
+    docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release \
+    cluster-tests/nfs/{run,client.sh,nodes.sh}
+  flake8 --max-line-length 120 cluster-tests/nfs deploy/ansible/tests/sitecustomize.py docs/examples proto/openapi deploy/ansible/{roles,plugins} deploy/site/*.py cluster-tests/pull/firecracker-stand-in/firecracker
   gofmt -d cluster-tests/pull/{probe,self-check} docs/examples/go | diff /dev/null -
   CGO_ENABLED=0 go vet cluster-tests/pull/probe/main.go
   CGO_ENABLED=0 go vet cluster-tests/pull/self-check/main.go
