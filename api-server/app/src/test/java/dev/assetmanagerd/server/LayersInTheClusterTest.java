@@ -229,6 +229,18 @@ class LayersInTheClusterTest extends VmFixture {
   }
 
   @Test
+  void smallPiecesDoNotTakeTheQuotaOfLaterSaves() throws Exception {
+    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    TestAgent host = paused("lasting", ", 'keep': 2, 'labels': {'team': 'lasting'}");
+    node.run("quota", "set", "--label=team=lasting", "--max-assets=11");
+    for (int page = 1; page <= 3; page++) {
+      run(host, page);
+      save(host, "lasting", PAUSED);
+    }
+    assertThat(layers("lasting")).hasSize(2);
+  }
+
+  @Test
   void busyStoreWithoutChecksumsInHeadGetsOnlyTheFailedPacksAgain() throws Exception {
     TestAgent host = paused("busy", "");
     store.injectTimes(LayersInTheClusterTest::isDirectPut, 1, new Fault.ErrorCode(503, "SlowDown"));

@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,10 +54,10 @@ final class LayerPacker implements Closeable {
   private final KnownSet parentSet;
   private final List<SetFile> set;
   private final long sizeBytes;
-  private final boolean smallPieces;
+  private final Supplier<Boolean> smallPieces;
   private final Set<Path> drafts = ConcurrentHashMap.newKeySet();
 
-  LayerPacker(PendingFile file, boolean smallPieces) {
+  LayerPacker(PendingFile file, Supplier<Boolean> smallPieces) {
     this.smallPieces = smallPieces;
     this.file = file;
     this.files = file.files();
@@ -234,13 +235,13 @@ final class LayerPacker implements Closeable {
   }
 
   LayerWriter writer(LayerStack below, String draft, long pageBytes) {
+    long large = PackSizes.pieceBytes(set);
+    long small =
+        PackSizes.pieceBytes(set, pageBytes, PackSizes.maxLayers(sizeBytes, set) - below.members());
     return new LayerWriter(
         below,
         piece -> path(piece == 0 ? draft : PendingFiles.part(draft, piece)),
-        smallPieces
-            ? PackSizes.pieceBytes(
-                set, pageBytes, PackSizes.maxLayers(sizeBytes, set) - below.members())
-            : PackSizes.pieceBytes(set));
+        small < Math.min(large, pageBytes) && smallPieces.get() ? small : large);
   }
 
   private PageScan scan(Layers source, Optional<PageTable> known, String draft) {

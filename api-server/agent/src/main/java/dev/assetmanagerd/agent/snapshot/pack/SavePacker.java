@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.pack;
 
+import com.google.common.base.Suppliers;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.agent.snapshot.inventory.KnownSets;
 import dev.assetmanagerd.agent.snapshot.journal.PendingFile;
@@ -8,7 +9,6 @@ import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.packing.PackSizes;
 import dev.assetmanagerd.packing.PackThreads;
 import dev.assetmanagerd.packing.ParallelFiles;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -20,11 +20,16 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
 
 /** Writes the packs of one pending save. Blocks. */
 public record SavePacker(
     SnapshotJournal journal, Publication entry, PendingFiles files, Target cluster) {
   private static final ParallelFiles PARALLEL = new ParallelFiles();
+
+  /** How many further assets the quotas must allow before layers are split into small pieces. */
+  private static final int SPARE_ASSETS = 256;
 
   /** What packing must know about the cluster. */
   public interface Target {
@@ -43,20 +48,15 @@ public record SavePacker(
    */
   public Variant pack() throws IOException {
     try (Closer drafts = Closer.create()) {
-      Optional<Variant> plan = pack(drafts, /* smallPieces= */ true);
-      if (plan.isPresent()) {
-        return plan.get();
-      }
-    }
-    try (Closer drafts = Closer.create()) {
-      return pack(drafts, /* smallPieces= */ false).orElseThrow();
+      return pack(drafts);
     }
   }
 
-  /** Small pieces upload faster, but each is an asset. Empty if a quota has no room for them. */
-  private Optional<Variant> pack(Closer drafts, boolean smallPieces) throws IOException {
+  private Variant pack(Closer drafts) throws IOException {
     Map<String, PackThreads.Job<LayerMerges>> layers = new LinkedHashMap<>();
     Variant.Builder plan = entry.getContent().getVariant().toBuilder();
+    Supplier<Boolean> smallPieces =
+        Suppliers.memoize(() -> hasSpareAssets(plan.build(), layers.keySet()));
     for (SetFile.Builder file : plan.getFilesBuilderList()) {
       if (isStored(file.build())) {
         continue;
@@ -82,23 +82,34 @@ public record SavePacker(
       }
     }
     Map<String, PackDraft> chosen = new MergeChoice(cluster, plan.build(), write(layers)).choose();
-    long largePieceBytes = PackSizes.pieceBytes(plan.getFilesList());
-    boolean split = false;
+
     for (SetFile.Builder file : plan.getFilesBuilderList()) {
       PackDraft draft = chosen.get(file.getName());
       if (draft != null) {
         file.setPack(draft.pack());
-        split |= draft.pieces().size() > 1 + draft.bytes() / largePieceBytes;
+        draft.install(files, file.getName());
       }
     }
-    if (smallPieces && split && cluster.checkQuotas(plan.build()).isEmpty()) {
-      return Optional.empty();
-    }
-    for (var draft : chosen.entrySet()) {
-      draft.getValue().install(files, draft.getKey());
-    }
     files.recount();
-    return Optional.of(plan.build());
+    return plan.build();
+  }
+
+  /**
+   * Small pieces upload faster, but each is an asset for as long as later saves build on it. They
+   * must not take the quota that those saves and their merges need.
+   */
+  private boolean hasSpareAssets(Variant plan, Set<String> layered) {
+    Pack.Builder tiny = Pack.newBuilder().setTreeDigest("0".repeat(64)).setSizeBytes(1);
+    for (int i = 0; i < SPARE_ASSETS / layered.size(); i++) {
+      tiny.addLayersBuilder().setSizeBytes(1);
+    }
+    Variant.Builder probe = plan.toBuilder();
+    for (SetFile.Builder file : probe.getFilesBuilderList()) {
+      if (layered.contains(file.getName())) {
+        file.setPack(tiny);
+      }
+    }
+    return cluster.checkQuotas(probe.build()).isPresent();
   }
 
   /** A small cache may have space for the parent of only one file at a time. */
