@@ -172,6 +172,11 @@ abstract class SaveFixture {
   }
 
   void repeatPrepare(KnownSet set, String vmm) throws IOException {
+    assertThat(warningsOfPrepare(set, vmm)).isEmpty();
+  }
+
+  List<String> warningsOfPrepare(KnownSet set, String vmm) throws IOException {
+    List<String> warnings = new ArrayList<>();
     List<PlacementItem> items = new ArrayList<>();
     PlacementSource bytes = new PlacementSource.OfBytes("set.json", new byte[] {1});
     PlacementItem manifest = new PlacementItem(bytes, "set.json", PlacementMode.LINK);
@@ -198,10 +203,11 @@ abstract class SaveFixture {
             List.of(manifest),
             FileAccess.DEFAULT,
             () -> true,
-            made -> assertThat(records.preparing(placed, made, set).get()).isEmpty());
+            made -> warnings.addAll(records.preparing(placed, made, set).get()));
     now =
         Collections.max(
             List.of(now, Files.getLastModifiedTime(vm.resolve("set.json")).toInstant()));
+    return warnings;
   }
 
   /** Lets the guest write to its disk, and takes a full snapshot into "saved" and "state". */

@@ -106,6 +106,52 @@ class StaleDiffTest extends SaveFixture {
     assertThat(saveDiff("last", 'g', 2)).isEqualTo(pages("ffgfffff"));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void olderSnapshotIsKnownAfterASaveOfTheDisksOrIfItIsReadOnly(boolean readOnly)
+      throws IOException {
+    saveFull("full", 'c');
+    assertThat(vm.resolve("full").toFile().setWritable(!readOnly)).isTrue();
+    saveNewerWithIdleDisk();
+    if (!readOnly) {
+      save(stopped().addOmit("state"));
+    }
+    save(paused("full", false));
+    assertThatThrownBy(() -> saveDiff("next", 'e', 2)).hasMessageContaining("older than");
+  }
+
+  @Test
+  void lateSaveOfAReadOnlyDiffIsRejected() throws IOException {
+    assertThat(vm.resolve("diff").toFile().setReadOnly()).isTrue();
+    saveNewerWithIdleDisk();
+    assertThatThrownBy(() -> save(paused("diff", true))).hasMessageContaining("older snapshot");
+  }
+
+  @Test
+  void pagesOfAReadOnlyDiffAreNeededAfterACallThatMisnamedIt() throws IOException {
+    pauseInto("other", 'c', 3);
+    assertThat(vm.resolve("other").toFile().setReadOnly()).isTrue();
+    assertThatThrownBy(() -> save(paused("misspelled", true))).hasMessageContaining("misspelled");
+    assertThatThrownBy(() -> saveDiff("diff", 'd', 2)).hasMessageContaining("lacks pages");
+  }
+
+  @Test
+  void namingTheParentDoesNotVouchForAnAttemptThatWasNotRead() throws IOException {
+    Publication last = saveFull("full", 'c');
+    assertThat(warningsOfPrepare(last.getDirectory().getPrepared(), FIRECRACKER)).isNotEmpty();
+    records.recordUnread(vm.toString(), diff().getFilesList());
+    pause(2);
+    assertThat(doubts(diff().setParent(last.getSet().getId()))).contains("memory");
+  }
+
+  private void saveNewerWithIdleDisk() throws IOException {
+    write("newer", pages("cdcccccc"));
+    write("state.2", "newer");
+    var newer = paused("newer", false);
+    newer.getFilesBuilder(1).setSource("state.2");
+    save(newer);
+  }
+
   @CanIgnoreReturnValue
   private Publication saveFull(String source, char fill) throws IOException {
     pauseInto(source, fill, IntStream.range(0, PAGES).toArray());

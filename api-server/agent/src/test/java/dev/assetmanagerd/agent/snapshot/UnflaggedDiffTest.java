@@ -10,6 +10,7 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -135,6 +136,25 @@ class UnflaggedDiffTest extends SaveFixture {
     save(stopped());
     pause(1);
     assertThatThrownBy(() -> save(paused())).hasMessageContaining("lost its record");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"could not read", "lost its record"})
+  void repeatedPrepareDoesNotHideUnknownAttempts(String doubt) throws IOException {
+    prepare(FIRECRACKER);
+    var image = save(stopped()).getDirectory().getPrepared();
+    if (doubt.equals("could not read")) {
+      records.recordUnread(vm.toString(), paused().getFilesList());
+    } else {
+      DurableFiles.deleteRecursively(home.resolve("records"));
+      restart();
+    }
+    List<String> warnings = warningsOfPrepare(image, FIRECRACKER);
+    assertThat(warningsOfPrepare(image, FIRECRACKER)).isEqualTo(warnings);
+    pause(1);
+    assertThatThrownBy(() -> save(paused())).hasMessageContaining(doubt);
+    pauseFull();
+    assertThat(warnings(save(paused()))).isEmpty();
   }
 
   @Test

@@ -222,7 +222,7 @@ public final class DirectoryRecords {
 
   void doubtNextDiff(DirectoryRecord found) {
     DirectoryRecord record = found;
-    while (record != null && !mayLackAttempts(record)) {
+    while (record != null && !record.getDiffDoubt().endsWith(UNREAD)) {
       String doubt =
           record.getDiffDoubt().isEmpty() ? UNREAD : record.getDiffDoubt() + ", and " + UNREAD;
       if (putIf(record.toBuilder().setDiffDoubt(doubt).build(), Optional.of(record)::equals)) {
@@ -234,7 +234,7 @@ public final class DirectoryRecords {
 
   /** Whether the VMM may have written pages for a save that the record does not show. */
   public static boolean mayLackAttempts(DirectoryRecord record) {
-    return record.getDiffDoubt().endsWith(UNREAD) || record.getDiffDoubt().equals(LOST);
+    return record.getDiffDoubt().endsWith(UNREAD) || record.getDiffDoubt().endsWith(LOST);
   }
 
   /** The records of the directories that were there at the last sweep. */
@@ -330,10 +330,12 @@ public final class DirectoryRecords {
     boolean resumes =
         fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(FileRole::isSaved);
     if (before.getSequence() > 0) {
+      String unknown = before.getDiffDoubt().endsWith(UNREAD) ? UNREAD : LOST;
       record.setDiffDoubt(
           quoting(
-              "%s was prepared here again after the snapshot %s",
-              fresh.getPrepared().getId(), before.getLast().getId()));
+                  "%s was prepared here again after the snapshot %s",
+                  fresh.getPrepared().getId(), before.getLast().getId())
+              + (mayLackAttempts(before) ? ", and " + unknown : ""));
     } else {
       // The VM may start from the prepared set again, without the pages that it has written so far.
       record.putAllStaleFiles(fresh.getStaleFilesMap());
@@ -430,7 +432,7 @@ public final class DirectoryRecords {
             : lost)) {
       // The lost record may have known of a refused diff.
       DirectoryRecord recovered =
-          (known == null || lost || known.getDiffDoubt().equals(LOST))
+          (known == null || lost || known.getDiffDoubt().contains(LOST))
               ? record.toBuilder().setDiffDoubt(LOST).build()
               : record;
       put(recovered);

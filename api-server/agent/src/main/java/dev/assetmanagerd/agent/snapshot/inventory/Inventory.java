@@ -128,6 +128,12 @@ public record Inventory(
     return files.values().stream().filter(file -> !known.contains(file.name()));
   }
 
+  /** A caller may make its snapshots read-only, so only prepared read-only files are ruled out. */
+  boolean mayBeFromVmm(FileFacts file) {
+    return file.is(Trait.WRITABLE)
+        || record.getPlacedMap().values().stream().noneMatch(file::isSameFileAs);
+  }
+
   /** The names of memory and state in the VM's earlier saves. */
   public Set<String> vmmFiles() {
     return Stream.of(record.getPrepared(), record.getLast())

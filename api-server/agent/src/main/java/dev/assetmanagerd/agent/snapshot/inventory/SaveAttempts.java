@@ -124,7 +124,7 @@ final class SaveAttempts {
         .filter(file -> likeMemory.test(file) && file.modifiedNanos() >= since)
         .filter(
             file ->
-                file.is(Trait.WRITABLE)
+                input.inventory().mayBeFromVmm(file)
                     && !file.is(Trait.HARD_LINKED)
                     && !file.is(Trait.PREPARED_DISK))
         .toList();

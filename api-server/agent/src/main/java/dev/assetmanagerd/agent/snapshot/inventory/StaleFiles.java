@@ -1,7 +1,6 @@
 package dev.assetmanagerd.agent.snapshot.inventory;
 
 import com.google.common.collect.Lists;
-import dev.assetmanagerd.agent.snapshot.inventory.FileFacts.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.manifest.FileRole;
@@ -76,7 +75,7 @@ final class StaleFiles {
       throws IOException {
     Map<String, Diff> stale = new HashMap<>();
     for (FileFacts file : inventory.files().values()) {
-      if (file.is(Trait.WRITABLE) && isOlderMemory.test(file)) {
+      if (inventory.mayBeFromVmm(file) && isOlderMemory.test(file)) {
         List<Data> data = dataOf(directory.file(file.name()));
         if (!data.isEmpty()) {
           List<Data> sample =

@@ -72,7 +72,9 @@ record DiffRules(VmHistory history, Findings findings) {
     boolean vouchedFor =
         unread
             ? history.request().assumesConsistency()
-            : record.hasPrepared() && named.equals(parent);
+            : record.hasPrepared()
+                && named.equals(parent)
+                && !record.getDiffDoubt().endsWith(DirectoryRecords.UNREAD);
     if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
       findings.doubt(
           ErrorReason.DIFF_UNUSABLE,

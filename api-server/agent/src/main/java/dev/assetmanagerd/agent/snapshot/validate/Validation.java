@@ -91,9 +91,12 @@ public final class Validation {
             .setMonitor(history.vmm())
             .putAllPublished(input.stamps())
             .clearLastDiffs()
-            .putAllLastDiffs(diffs)
-            .clearStaleFiles()
-            .putAllStaleFiles(input.staleFiles());
+            .putAllLastDiffs(diffs);
+    // A save of only the disks does not look for stale memory, so the known files stay.
+    if (!input.memory().isEmpty() || !diffs.isEmpty()) {
+      next.clearStaleFiles();
+    }
+    next.putAllStaleFiles(input.staleFiles());
     for (SaveFile file : input.files()) {
       if (file.isNewTo(record)) {
         next.removeSkippedDiffs(file.name());
