@@ -31,7 +31,6 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
   void install(PendingFiles files, String name) throws IOException {
     List<String> names = PackFiles.names(name, pieces.size());
     for (int i = 0; i < pieces.size(); i++) {
-      DurableFiles.syncFile(pieces.get(i).path());
       move(pieces.get(i), files, names.get(i), Form.PACK);
     }
     if (table.isPresent()) {
@@ -44,6 +43,7 @@ record PackDraft(Pack pack, List<WrittenFile> pieces, Optional<WrittenFile> tabl
 
   private static void move(WrittenFile draft, PendingFiles files, String name, Form form)
       throws IOException {
+    DurableFiles.syncFile(draft.path());
     files.expect(name, form, draft.crc());
     Files.move(draft.path(), files.path(name, form), StandardCopyOption.ATOMIC_MOVE);
   }
