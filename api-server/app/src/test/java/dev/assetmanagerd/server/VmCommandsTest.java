@@ -158,7 +158,7 @@ class VmCommandsTest extends VmFixture {
     TestAgent a = agent("typo-a");
     image("typo");
     assertThat(
-            warnings(
+            warningTexts(
                 call(
                     a,
                     "Create",
@@ -167,14 +167,14 @@ class VmCommandsTest extends VmFixture {
         .singleElement()
         .asString()
         .contains("\"ttl\"");
-    assertThat(warnings(prepareVm(a, "typo", "one", ", 'disk': []")))
+    assertThat(warningTexts(prepareVm(a, "typo", "one", ", 'disk': []")))
         .singleElement()
         .asString()
         .contains("\"disk\"");
     pause(a, "one", "1");
     cutOff(a);
     assertThat(
-            warnings(
+            warningTexts(
                     call(
                         a,
                         "Save",
@@ -188,7 +188,7 @@ class VmCommandsTest extends VmFixture {
     assertThat(get(a, "typo").getAsJsonArray("saves")).hasSize(2);
     for (TestNode at : List.of(node, a.api)) {
       String list = VmServiceGrpc.getListVmsMethod().getFullMethodName();
-      assertThat(warnings(at.call(list, "{\"label\": {\"a\": 1}}")))
+      assertThat(warningTexts(at.call(list, "{\"label\": {\"a\": 1}}")))
           .containsExactly("this server does not know the field \"label\"");
       assertThat(ok(at.call(list, "{}")).has("warnings")).isFalse();
     }
@@ -197,7 +197,7 @@ class VmCommandsTest extends VmFixture {
         .isFalse();
   }
 
-  private static List<String> warnings(HttpResponse<String> answer) {
+  private static List<String> warningTexts(HttpResponse<String> answer) {
     return ok(answer).getAsJsonArray("warnings").asList().stream()
         .map(JsonElement::getAsString)
         .toList();
