@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server;
 
+import dev.assetmanagerd.process.FailPoints;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -127,16 +128,45 @@ class VmRunsTest extends VmFixture {
   }
 
   @Test
-  void waitNeverConfirmsASaveWhoseRecordIsLost() throws Exception {
-    TestAgent agent = withoutUploads("record");
-    String token = tokenOf(prepareVm(agent, "record", "one", ""));
+  void waitNeverConfirmsALostSaveAfterThatOfTheNextRunIsDiscarded() throws Exception {
+    TestAgent agent = withoutUploads("runs");
+    String token = tokenOf(prepareVm(agent, "runs", "one", ""));
     pause(agent, "one", "only copy");
-    String id = ok(call(agent, "Save", "record", PAUSED)).get("saveId").getAsString();
+    ok(call(agent, "Save", "runs", PAUSED + RELEASE));
+    begin(agent, "runs", "two");
+    pause(agent, "two", "unwanted");
+    JsonObject later = ok(call(agent, "Save", "runs", PAUSED));
+    ok(call(agent, "Release", "runs", ", 'force': true"));
+    ok(sets(agent.api, "DiscardSnapshot", "{'id': " + later.get("saveId") + "}"));
+    agent.failPoints = FailPoints.off();
+
+    assertThat(reason(call(agent.start(), "Await", "runs", token))).isEqualTo("SAVE_LOST");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void waitNeverConfirmsASaveWhoseRecordIsLost(boolean afterDurableSave) throws Exception {
+    String name = "record-" + afterDurableSave;
+    TestAgent agent = agent(name);
+    createVm(agent, name, "");
+    String token = tokenOf(prepareVm(agent, name, "one", ""));
+    if (afterDurableSave) {
+      pause(agent, "one", "earlier");
+      save(agent, name, PAUSED);
+    }
+    assertThat(warnings(call(agent, "Await", name, token))).isEmpty();
+    stallUploads(agent);
+    pause(agent, "one", "only copy");
+    String id = ok(call(agent, "Save", name, PAUSED)).get("saveId").getAsString();
     agent.close();
     Files.delete(agent.directory.resolve("cache/pending/" + id + "/entry"));
     Files.delete(agent.directory.resolve("snapshots/" + id));
 
-    assertThat(reason(call(agent.start(), "Await", "record", token))).isEqualTo("SAVE_LOST");
+    assertThat(reason(call(agent.start(), "Await", name, token))).isEqualTo("SAVE_LOST");
+    node.run("vm", "release", name, "--force");
+    assertThat(warnings(call(agent, "Await", name, token))).containsExactly("SAVE_UNCONFIRMED");
+    ok(call(agent, "Release", name, ", 'force': true"));
+    assertThat(warnings(call(agent.start(), "Await", name, token))).containsExactly("SAVE_UNCONFIRMED");
   }
 
   @Test
@@ -155,19 +185,26 @@ class VmRunsTest extends VmFixture {
     ok(call(second, "Release", "first", unsaved));
     soon(() -> begin(first, "first", "two"));
     assertThat(warnings(call(second, "Await", "first", unsaved))).isEmpty();
+    createVm(second, "unrelated", "");
+    assertThat(warnings(call(second, "Await", "unrelated", unsaved))).containsExactly("SAVE_UNCONFIRMED");
   }
 
   /** Creates a VM, and returns an agent of the same name whose saves stay pending. */
   private TestAgent withoutUploads(String name) throws Exception {
     TestAgent agent = agent(name);
+    stallUploads(agent);
+    createVm(agent, name, "");
+    return agent;
+  }
+
+  private static void stallUploads(TestAgent agent) throws Exception {
     agent.failPoints =
         point -> {
           if (point == FailPoint.PUBLISH_AFTER_PLAN) {
             throw ApiErrors.unavailable("stalled");
           }
         };
-    createVm(agent.start(), name, "");
-    return agent;
+    agent.start();
   }
 
   private static String tokenOf(HttpResponse<String> prepared) {

@@ -32,11 +32,13 @@ final class Claims {
 
   private static final int MAX_ENDED = 4096;
 
+  private record Ended(String name, long id) {}
+
   private final Path root;
   private final SpaceReserve disk;
   private final SnapshotJournal journal;
   private final Map<String, Claim> byName = new ConcurrentHashMap<>();
-  private final Queue<String> endedWithoutSave =
+  private final Queue<Ended> endedWithoutSave =
       Queues.synchronizedQueue(EvictingQueue.create(MAX_ENDED));
 
   Claims(Path root, SpaceReserve disk, SnapshotJournal journal) throws IOException {
@@ -128,8 +130,8 @@ final class Claims {
   /** Forgets a claim that has ended, unless another has taken its place. */
   void remove(Claim ended) throws IOException {
     if (byName.getOrDefault(ended.getName(), Claim.getDefaultInstance()).getId() == ended.getId()) {
-      if (find(ended.getName()).filter(claim -> claim.getSaveNumber() == 0).isPresent()) {
-        endedWithoutSave.add(OwnershipTokens.ofClaim(ended.getId()));
+      if (find(ended.getName()).filter(claim -> claim.getState() != Claim.State.STATE_ASKED && claim.getSaveNumber() == 0).isPresent()) {
+        endedWithoutSave.add(new Ended(ended.getName(), ended.getId()));
       }
       byName.remove(ended.getName());
       Files.deleteIfExists(fileOf(ended));
@@ -138,9 +140,9 @@ final class Claims {
   }
 
   /** Whether the claim of a token is known to have made no save. A restart forgets this. */
-  boolean hasEndedWithoutSave(String token) {
+  boolean hasEndedWithoutSave(String name, String token) {
     return List.copyOf(endedWithoutSave).stream()
-        .anyMatch(ended -> OwnershipTokens.areOfOneClaim(ended, token));
+        .anyMatch(ended -> ended.name().equals(name) && OwnershipTokens.permits(token, ended.id(), 0));
   }
 
   private Path fileOf(Claim claim) {

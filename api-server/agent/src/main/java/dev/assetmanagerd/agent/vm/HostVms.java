@@ -108,7 +108,7 @@ public final class HostVms {
             () -> snapshots.cluster().nodes().outage().isEmpty(),
             environment.background(),
             environment.awaited());
-    this.waits = new VmWaits(snapshots, ownership, claims, reports);
+    this.waits = new VmWaits(snapshots, ownership, claims, assets.directories(), reports);
     this.runs =
         new Runs(
             ownership,

@@ -1,5 +1,9 @@
 package dev.assetmanagerd.agent.vm;
 
+import java.util.function.Predicate;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
@@ -28,7 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Waits for the saves and releases of VMs. Thread-safe; blocks. */
-record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReports reports) {
+record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, DirectoryRecords directories, VmReports reports) {
   /** Answers AwaitVm. */
   VmResponse await(AwaitVmRequest request) throws IOException {
     String name = Fields.id("name", request.getName());
@@ -45,6 +49,12 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
     if (leftover.isEmpty()) {
       last.ifPresent(this::awaitDurable);
     }
+    if (!token.isEmpty()) {
+      // The claim's last save may be that of a later run, and have ended before the caller's.
+      lastSaveOfRun(name, token).filter(SnapshotJournal::isPending).ifPresent(this::awaitDurable);
+    }
+    // Look before asking the cluster, so that its answer must include this save.
+    Optional<Publication> durable = lastSave(name, token, Publication::hasDurable);
     if (claim(name).filter(one -> !Ownership.isHeld(one)).isPresent()) {
       var unused = get(name); // fails in an outage, before the release counts as sent
       reports.sendWhenIdle(name);
@@ -56,13 +66,36 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
     leftover.map(VmWaits::leftBehind).ifPresent(warning -> Warnings.add(response, warning));
     checkDiscarded(response.getVm(), claim, token)
         .ifPresent(warning -> Warnings.add(response, warning));
-    if (!token.isEmpty() && claim.isEmpty() && !knowsSavesOf(name, token)) {
-      Warnings.add(
-          response,
-          WarningReason.SAVE_UNCONFIRMED.of(
-              "this agent does not know the ownership token, so it cannot confirm any save of that run"));
+    if (!token.isEmpty()) {
+      doubt(response.getVm(), claim, durable, token)
+          .ifPresent(why -> Warnings.add(response, WarningReason.SAVE_UNCONFIRMED.of(why)));
     }
     return response.build();
+  }
+
+  /** Says why the cluster may lack the last save of a run, although nothing is pending. */
+  private Optional<String> doubt(Vm vm, Optional<Claim> claim, Optional<Publication> durable, String token) {
+    String head = vm.getHead().getId();
+    if (claim.filter(own -> own.getSaveNumber() == 0 || own.getLastSave().equals(head)).isEmpty()
+        && !knowsSavesOf(vm.getName(), token)) {
+      return Optional.of("this agent has no record of the ownership token's run, so it cannot confirm any save of it");
+    }
+    if (durable.isEmpty()) {
+      return Optional.empty();
+    }
+    String id = durable.get().getToken();
+    // RestoreVm gives its head a new id, so only a loss makes an ancestor the head again.
+    if (durable.get().getContent().getHistoryList().indexOf(head) > 0) {
+      return Optional.of("the cluster has gone back to a state before the save " + ApiErrors.quoted(id));
+    }
+    // The journal keeps every save that a directory refers to, unless the entry is lost.
+    return directories.all().stream()
+        .map(DirectoryRecord::getLast)
+        .filter(save -> save.getInfo().getVm().getName().equals(vm.getName()) && save.getHistoryList().contains(id))
+        .map(KnownSet::getPublication)
+        .filter(save -> !save.isEmpty() && !save.equals(head) && snapshots.journal().find(save).isEmpty())
+        .findAny()
+        .map(save -> "this agent has lost its record of the save " + ApiErrors.quoted(save));
   }
 
   /** A save also stops being pending when its record is lost. */
@@ -85,9 +118,7 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
   private Optional<Warning> checkDiscarded(Vm vm, Optional<Claim> claim, String token) {
     String run = token.isEmpty() ? claim.map(Ownership::tokenOf).orElse("") : token;
     Optional<Publication> discarded =
-        snapshots
-            .journal()
-            .latest(save -> save.getSave().getName().equals(vm.getName()) && isOfRun(save, run))
+        lastSaveOfRun(vm.getName(), run)
             .filter(save -> save.getDiscarded() && !save.getToken().equals(vm.getHead().getId()));
     if (discarded.isPresent() && !token.isEmpty()) {
       throw UploadQueue.discarded(discarded.get());
@@ -102,6 +133,10 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
                     Map.of("save_id", id)));
   }
 
+  private Optional<Publication> lastSaveOfRun(String name, String token) {
+    return lastSave(name, token, save -> save.hasSave() && isOfRun(save, token));
+  }
+
   private static boolean isOfRun(Publication save, String token) {
     long claim = save.getSet().getClaim();
     return token.isEmpty()
@@ -110,7 +145,7 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
   }
 
   private boolean knowsSavesOf(String name, String token) {
-    return lastSave(name, token).isPresent() || claims.hasEndedWithoutSave(token);
+    return lastSave(name, token).isPresent() || claims.hasEndedWithoutSave(name, token);
   }
 
   static Warning leftBehind(Publication save) {
@@ -125,12 +160,16 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, VmReport
   }
 
   private Optional<Publication> lastSave(String name, String token) {
+    return lastSave(name, token, any -> true);
+  }
+
+  private Optional<Publication> lastSave(String name, String token, Predicate<Publication> wanted) {
     return snapshots
         .journal()
         .latest(
             entry ->
                 entry.getSet().getVm().getName().equals(name)
-                    && OwnershipTokens.permits(token, entry.getSet().getClaim(), 0));
+                    && OwnershipTokens.permits(token, entry.getSet().getClaim(), 0) && wanted.test(entry));
   }
 
   private VmResponse confirmed(VmResponse response, String token) throws IOException {
