@@ -44,7 +44,8 @@ async function run(baseUrl: string, root: string, name: string) {
 
   const files = [{ name: "memory", source: "memory.new" }, { name: "state" }];
   await ok(agent.POST(`${VMS}/SaveVm`, { body: { name, ownershipToken, files, release: true } }));
-  await ok(agent.POST(`${VMS}/AwaitVm`, { body: { name, ownershipToken } }));
+  const { warnings } = await ok(agent.POST(`${VMS}/AwaitVm`, { body: { name, ownershipToken } }));
+  if (warnings?.length) throw new Error(`the save is not confirmed; keep ${targetPath}`);
   await rm(targetPath, { recursive: true }); // the save is durable now
 }
 

@@ -77,7 +77,9 @@ def run(agent, name, channel, directory, *command):
     subprocess.run([*command, prepared["action"]], cwd=directory, check=True)
     files = [{"name": "memory", "source": "memory.new"}, {"name": "state"}]
     saved = call(agent, "SaveVm", {**this_run, "files": files, "release": True})
-    call(agent, "AwaitVm", this_run)
+    warnings = call(agent, "AwaitVm", this_run).get("warningDetails", [])
+    if any(warning["reason"] == "SAVE_UNCONFIRMED" for warning in warnings):
+        sys.exit(f"the save is not confirmed; keep {directory}")
     print(saved["saveId"])
 
 

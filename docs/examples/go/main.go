@@ -74,8 +74,14 @@ func run(url, name, channel, directory string, command []string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := call(vms.AwaitVm, &vmv1.AwaitVmRequest{Name: name, OwnershipToken: prepared.OwnershipToken}); err != nil {
+	awaited, err := call(vms.AwaitVm, &vmv1.AwaitVmRequest{Name: name, OwnershipToken: prepared.OwnershipToken})
+	if err != nil {
 		return err
+	}
+	for _, warning := range awaited.WarningDetails {
+		if warning.Reason == "SAVE_UNCONFIRMED" {
+			return errors.New("the save is not confirmed; keep the directory")
+		}
 	}
 	fmt.Println(saved.SaveId)
 	return nil

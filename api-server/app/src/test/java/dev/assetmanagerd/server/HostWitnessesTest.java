@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
@@ -110,6 +111,27 @@ class HostWitnessesTest extends DrillFixture {
 
     ok(call(host, "Await", "web", ""));
     assertThat(resumed("web")).isEqualTo("resume 1");
+  }
+
+  @Test
+  void saveIsConfirmedAfterARestoreButNotAfterTheStoreHasLostIt() throws Exception {
+    createVms("web");
+    String initial = state("web").getHead().getId();
+    Path store = copyOf(STORE);
+    String token = ok(prepareVm(host, "web", "one", "")).get("ownershipToken").getAsString();
+    pause(host, "one", "1");
+    String[] save =
+        ("vm save web memory=saved state --release --ownership-token " + token).split(" ");
+    host.api.run(save);
+    node.run("vm", "restore", "web", initial);
+    assertThat(host.api.run(save)).contains("durable");
+    restartWith(Map.of(REGISTRY, nothing(), STORE, store));
+
+    recover("");
+    reconnect();
+
+    assertThatThrownBy(() -> host.api.run(save))
+        .hasMessageContainingAll("has gone back", "keep the VM's directory");
   }
 
   @AfterEach

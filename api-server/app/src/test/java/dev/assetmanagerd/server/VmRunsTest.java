@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server;
 
-import dev.assetmanagerd.process.FailPoints;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.gson.JsonObject;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.http.HttpResponse;
@@ -166,7 +166,8 @@ class VmRunsTest extends VmFixture {
     node.run("vm", "release", name, "--force");
     assertThat(warnings(call(agent, "Await", name, token))).containsExactly("SAVE_UNCONFIRMED");
     ok(call(agent, "Release", name, ", 'force': true"));
-    assertThat(warnings(call(agent.start(), "Await", name, token))).containsExactly("SAVE_UNCONFIRMED");
+    assertThat(warnings(call(agent.start(), "Await", name, token)))
+        .containsExactly("SAVE_UNCONFIRMED");
   }
 
   @Test
@@ -186,7 +187,8 @@ class VmRunsTest extends VmFixture {
     soon(() -> begin(first, "first", "two"));
     assertThat(warnings(call(second, "Await", "first", unsaved))).isEmpty();
     createVm(second, "unrelated", "");
-    assertThat(warnings(call(second, "Await", "unrelated", unsaved))).containsExactly("SAVE_UNCONFIRMED");
+    assertThat(warnings(call(second, "Await", "unrelated", unsaved)))
+        .containsExactly("SAVE_UNCONFIRMED");
   }
 
   /** Creates a VM, and returns an agent of the same name whose saves stay pending. */

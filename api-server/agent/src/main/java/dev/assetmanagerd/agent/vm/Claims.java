@@ -130,7 +130,10 @@ final class Claims {
   /** Forgets a claim that has ended, unless another has taken its place. */
   void remove(Claim ended) throws IOException {
     if (byName.getOrDefault(ended.getName(), Claim.getDefaultInstance()).getId() == ended.getId()) {
-      if (find(ended.getName()).filter(claim -> claim.getState() != Claim.State.STATE_ASKED && claim.getSaveNumber() == 0).isPresent()) {
+      if (find(ended.getName())
+          .filter(
+              claim -> claim.getState() != Claim.State.STATE_ASKED && claim.getSaveNumber() == 0)
+          .isPresent()) {
         endedWithoutSave.add(new Ended(ended.getName(), ended.getId()));
       }
       byName.remove(ended.getName());
@@ -142,7 +145,8 @@ final class Claims {
   /** Whether the claim of a token is known to have made no save. A restart forgets this. */
   boolean hasEndedWithoutSave(String name, String token) {
     return List.copyOf(endedWithoutSave).stream()
-        .anyMatch(ended -> ended.name().equals(name) && OwnershipTokens.permits(token, ended.id(), 0));
+        .anyMatch(
+            ended -> ended.name().equals(name) && OwnershipTokens.permits(token, ended.id(), 0));
   }
 
   private Path fileOf(Claim claim) {

@@ -1,15 +1,14 @@
 package dev.assetmanagerd.agent.vm;
 
-import java.util.function.Predicate;
-import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.cluster.Cluster;
 import dev.assetmanagerd.agent.snapshot.Snapshots;
+import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
 import dev.assetmanagerd.agent.snapshot.journal.Lineage;
 import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
 import dev.assetmanagerd.agent.snapshot.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.ApiErrors;
@@ -30,9 +29,15 @@ import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /** Waits for the saves and releases of VMs. Thread-safe; blocks. */
-record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, DirectoryRecords directories, VmReports reports) {
+record VmWaits(
+    Snapshots snapshots,
+    Ownership ownership,
+    Claims claims,
+    DirectoryRecords directories,
+    VmReports reports) {
   /** Answers AwaitVm. */
   VmResponse await(AwaitVmRequest request) throws IOException {
     String name = Fields.id("name", request.getName());
@@ -74,11 +79,13 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, Director
   }
 
   /** Says why the cluster may lack the last save of a run, although nothing is pending. */
-  private Optional<String> doubt(Vm vm, Optional<Claim> claim, Optional<Publication> durable, String token) {
+  private Optional<String> doubt(
+      Vm vm, Optional<Claim> claim, Optional<Publication> durable, String token) {
     String head = vm.getHead().getId();
     if (claim.filter(own -> own.getSaveNumber() == 0 || own.getLastSave().equals(head)).isEmpty()
         && !knowsSavesOf(vm.getName(), token)) {
-      return Optional.of("this agent has no record of the ownership token's run, so it cannot confirm any save of it");
+      return Optional.of(
+          "this agent has no record of the ownership token's run, so it cannot confirm any save of it");
     }
     if (durable.isEmpty()) {
       return Optional.empty();
@@ -86,14 +93,20 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, Director
     String id = durable.get().getToken();
     // RestoreVm gives its head a new id, so only a loss makes an ancestor the head again.
     if (durable.get().getContent().getHistoryList().indexOf(head) > 0) {
-      return Optional.of("the cluster has gone back to a state before the save " + ApiErrors.quoted(id));
+      return Optional.of(
+          "the cluster has gone back to a state before the save " + ApiErrors.quoted(id));
     }
     // The journal keeps every save that a directory refers to, unless the entry is lost.
     return directories.all().stream()
         .map(DirectoryRecord::getLast)
-        .filter(save -> save.getInfo().getVm().getName().equals(vm.getName()) && save.getHistoryList().contains(id))
+        .filter(
+            save ->
+                save.getInfo().getVm().getName().equals(vm.getName())
+                    && save.getHistoryList().contains(id))
         .map(KnownSet::getPublication)
-        .filter(save -> !save.isEmpty() && !save.equals(head) && snapshots.journal().find(save).isEmpty())
+        .filter(
+            save ->
+                !save.isEmpty() && !save.equals(head) && snapshots.journal().find(save).isEmpty())
         .findAny()
         .map(save -> "this agent has lost its record of the save " + ApiErrors.quoted(save));
   }
@@ -169,7 +182,8 @@ record VmWaits(Snapshots snapshots, Ownership ownership, Claims claims, Director
         .latest(
             entry ->
                 entry.getSet().getVm().getName().equals(name)
-                    && OwnershipTokens.permits(token, entry.getSet().getClaim(), 0) && wanted.test(entry));
+                    && OwnershipTokens.permits(token, entry.getSet().getClaim(), 0)
+                    && wanted.test(entry));
   }
 
   private VmResponse confirmed(VmResponse response, String token) throws IOException {

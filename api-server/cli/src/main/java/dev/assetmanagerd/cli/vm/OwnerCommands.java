@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.vm;
 
+import com.google.rpc.ErrorInfo;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.asset.OwnerOption;
 import dev.assetmanagerd.cli.asset.SettingsOptions;
@@ -7,7 +8,10 @@ import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.set.FileOptions;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
@@ -16,6 +20,7 @@ import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Channel;
+import io.grpc.Status;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -202,11 +207,31 @@ final class OwnerCommands {
             new AgentWait(client, givenTimeout(), err())
                 .untilDurable(name, response.getOwnershipToken());
         warn(durable.getWarningsList());
+        requireConfirmed(response.getSaveId(), durable);
         response = Warnings.add(response.toBuilder(), Warnings.of(durable)).build();
       }
       Table table = new Table("SAVE", "STATE");
       table.add(response.getSaveId(), noWait ? "uploading" : "durable");
       return print(response, table);
+    }
+
+    /** A script deletes the VM's directory when this command succeeds. */
+    private static void requireConfirmed(String id, VmResponse awaited) {
+      if (!awaited.getVm().getHead().getId().equals(id)
+          && Warnings.of(awaited).stream()
+              .anyMatch(
+                  warning -> warning.getReason().equals(WarningReason.SAVE_UNCONFIRMED.name()))) {
+        throw new CallFailedException(
+            Status.Code.DATA_LOSS,
+            ErrorInfo.newBuilder()
+                .setReason(ErrorReason.SAVE_LOST.name())
+                .putMetadata("save_id", id)
+                .build(),
+            /* outcomeUnknown= */ false,
+            "the agent cannot confirm that the save \""
+                + id
+                + "\" is durable; keep the VM's directory");
+      }
     }
   }
 
