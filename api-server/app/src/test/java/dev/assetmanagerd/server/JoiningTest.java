@@ -107,6 +107,29 @@ class JoiningTest {
     }
   }
 
+  /** Release 0.2.0 let a new cluster serve images from a lost one's store without a recovery. */
+  @Test
+  void nodeThatJoinsAClusterWithImagesDoesNotWaitForARestore() throws Exception {
+    TestNode founder = new TestNode(directory.resolve("n1"));
+    TestNode joining = new TestNode(directory.resolve("n2"), founder.blobs());
+    Path markers = Files.createDirectories(founder.blobs().resolve(".notes/owner"));
+    Files.writeString(markers.resolve("000001-lost"), "a lost cluster");
+    Files.writeString(founder.blobs().resolve("old"), "an image");
+    String image = Files.writeString(directory.resolve("new"), "another image").toString();
+    try (NodeServer first = NodeServer.start(founder.config())) {
+      awaitReady(founder);
+      founder.run("asset", "register", "old", "--name=old", "--type=disk-image");
+      try (NodeServer second = NodeServer.start(joining(joining, founder, "listener"))) {
+        awaitReady(joining);
+        Awaitility.await()
+            .atMost(SOON)
+            .untilAsserted(() -> joining.run("asset", "upload", image, "--type=disk-image"));
+        assertThat(second.terminated()).isNotDone();
+      }
+      assertThat(first.terminated()).isNotDone();
+    }
+  }
+
   private static NodeConfig joining(TestNode node, TestNode member, String as) throws Exception {
     Map<String, String> environment = node.environment();
     environment.put(PREFIX + "NODE_ID", "n2");

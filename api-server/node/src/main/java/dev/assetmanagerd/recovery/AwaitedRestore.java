@@ -37,6 +37,9 @@ public final class AwaitedRestore implements ServerInterceptor {
   private volatile BooleanSupplier onForeignStore = () -> false;
   private volatile Optional<String> advice = Optional.empty();
 
+  /** A joining node is empty at first, too, so the advice stands only once it has caught up. */
+  private boolean settled;
+
   /** Call it before the node listens. */
   public void watch(NodeContext node, StoreOwnership ownership) {
     // The second case is a new cluster that first started without its mount, and marked that.
@@ -56,7 +59,8 @@ public final class AwaitedRestore implements ServerInterceptor {
 
   private void update(RegistryAccess registry, StoreOwnership ownership) {
     try {
-      if (advice.isEmpty() && onForeignStore.getAsBoolean()) {
+      if (!settled && onForeignStore.getAsBoolean()) {
+        boolean caughtUp = ownership.identity().isConfirmed();
         StoreFiles files = ownership.markers().files();
         // After a move, restoring the newest backup tells the operator which store has it.
         boolean moved = StoredBackup.continuedIn(files).isPresent();
@@ -72,6 +76,9 @@ public final class AwaitedRestore implements ServerInterceptor {
                   "this cluster is new, but its store holds the data of another. If that cluster is lost, stop all nodes, empty their DATA_DIR, and run \"assetmanagerd backup restore "
                       + backup.orElse("FILE")
                       + "\" on each. To continue with only its VMs, run \"assetmanagerd vm recover\" against a node");
+          settled = caughtUp;
+        } else {
+          advice = Optional.empty();
         }
       }
     } catch (IOException | RegistryException e) {

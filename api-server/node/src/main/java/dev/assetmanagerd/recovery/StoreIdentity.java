@@ -86,8 +86,13 @@ public final class StoreIdentity {
 
   /** Whether the first check is still running. Does not block. */
   public boolean isPending() {
+    return !unreachable && !isConfirmed();
+  }
+
+  /** Whether a check has used the cluster's registry, and not the empty one of a joining node. */
+  boolean isConfirmed() {
     Verdict last = verdict;
-    return !unreachable && (last == null || !last.confirmed());
+    return last != null && last.confirmed();
   }
 
   /** Throws for a wrong store, in which all blobs would seem lost. Needs no leader. */
