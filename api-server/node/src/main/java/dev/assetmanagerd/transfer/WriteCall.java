@@ -122,10 +122,12 @@ final class WriteCall implements InboundStream.Handler<WriteUploadRequest, Write
                     || !Objects.requireNonNull(limit).allowsMore(pending.size()));
     Future<UploadState> before =
         pending.isEmpty() ? CompletableFuture.completedFuture(stored) : pending.getLast();
+    ParallelRequests.Limit held = Objects.requireNonNull(limit).retain();
     pending.add(
         writes.submit(
             () -> {
-              try (part) {
+              try (held;
+                  part) {
                 return writes.append(scope, stored.getId(), before, part, digestState);
               }
             }));

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.stream;
 
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Limits the concurrent requests of transfers. S3 limits the speed of each connection, so a single
@@ -30,6 +31,7 @@ public final class ParallelRequests {
   public final class Limit implements AutoCloseable {
     private final int usual;
     private final int most;
+    private final AtomicInteger users = new AtomicInteger(1);
     private boolean wide;
 
     private Limit(int usual, int most) {
@@ -46,9 +48,15 @@ public final class ParallelRequests {
       return wide || running < usual;
     }
 
+    /** For a request that may outlive its transfer, and then also closes this, on any thread. */
+    public Limit retain() {
+      users.incrementAndGet();
+      return this;
+    }
+
     @Override
     public void close() {
-      if (wide) {
+      if (users.decrementAndGet() == 0 && wide) {
         wide = false;
         permits.release();
       }

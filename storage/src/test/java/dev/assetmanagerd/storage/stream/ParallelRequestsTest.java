@@ -26,4 +26,21 @@ class ParallelRequestsTest {
     }
     return running;
   }
+
+  @Test
+  void transferCountsUntilItsLastRequestHasEnded() {
+    ParallelRequests shared = new ParallelRequests();
+    for (int i = 0; i < 3; i++) {
+      assertThat(shared.open(1, 16).allowsMore(1)).isTrue();
+    }
+    ParallelRequests.Limit broken = shared.open(1, 16);
+    ParallelRequests.Limit request = broken.retain();
+    assertThat(broken.allowsMore(1)).isTrue();
+
+    broken.close();
+    assertThat(shared.open(1, 16).allowsMore(1)).isFalse();
+
+    request.close();
+    assertThat(shared.open(1, 16).allowsMore(1)).isTrue();
+  }
 }
