@@ -136,6 +136,7 @@ final class StoreBackups implements LeaderJob {
   private void keepIfAhead(StoredBackup backup) throws IOException {
     if (backup.generation() == ownership.generation()
         && backup.index() > start.index()
+        && node.leader().holds(start.term()) // or the backup may be a later leader's
         && !backup.precedesRollback(store.files())) {
       log.error(
           "the registry was rolled back; the backup {} is newer, and stays until you delete it",
