@@ -55,6 +55,12 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
     if (found.hasAny(markers) || ((markers.isEmpty() || owner.isEmpty()) && hasBlobs(store))) {
       return Optional.empty();
     }
+    if (owner.isEmpty() && blobs.isEmpty()) {
+      return Optional.of(
+          "wrong store, unless this cluster is new and is still writing its marker."
+              + ADVICE
+              + "If they are right and this lasts, run \"assetmanagerd store repair\"");
+    }
     return Optional.of(
         owner.isPresent()
             ? "wrong store: it belongs to "

@@ -27,4 +27,13 @@ class ExpectedStoreTest {
     Files.delete(blob);
     assertThat(expected.mismatch(store)).isEmpty();
   }
+
+  @Test
+  void clusterWithoutDataIsNotToldThatItHasLostAny(@TempDir Path root) throws IOException {
+    ExpectedStore expected = new ExpectedStore(List.of(Markers.newMarker(1)), List.of());
+
+    assertThat(expected.mismatch(SharedDirectoryBlobStore.open(root, "n1")).orElseThrow())
+        .contains("wrong store", "still writing its marker")
+        .doesNotContain("lost");
+  }
 }

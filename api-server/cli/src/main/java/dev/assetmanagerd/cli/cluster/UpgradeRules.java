@@ -210,7 +210,8 @@ final class UpgradeRules {
         ? Finding.problem("backup", found, "make one: backup create")
         : Finding.warning(
             "backup",
-            found + ", and no location is configured",
+            found
+                + ", and no location is configured (default backups do not count: they retain no blobs, and are soon replaced)",
             "set BACKUP_LOCATION on all nodes, or make one with backup create --to FILE");
   }
 

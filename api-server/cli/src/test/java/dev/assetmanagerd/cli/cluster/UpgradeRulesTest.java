@@ -236,6 +236,7 @@ class UpgradeRulesTest {
     assertThat(ask(BEGIN).good()).isTrue();
     Finding backup = found(ask(BEGIN), "backup");
     assertThat(backup.result()).isEqualTo(Result.warning);
-    assertThat(backup.found()).contains("26 h 0 min old", "no location is configured");
+    assertThat(backup.found())
+        .contains("26 h 0 min old", "no location is configured", "default backups do not count");
   }
 }
