@@ -35,8 +35,16 @@ final class S3Upload {
 
   private static final int MAX_ROUNDS = 3;
 
-  /** A complete local file to upload, with its digest and size. */
-  record Source(Path file, Sha256 digest, long sizeBytes) {}
+  /**
+   * A complete local file to upload, with its digest and size.
+   *
+   * @param atOnce how many such files share the bandwidth, which extends the time limit
+   */
+  record Source(Path file, Sha256 digest, long sizeBytes, int atOnce) {
+    Source(Path file, Sha256 digest, long sizeBytes) {
+      this(file, digest, sizeBytes, 1);
+    }
+  }
 
   /**
    * Result of one attempt.
@@ -126,12 +134,13 @@ final class S3Upload {
   }
 
   void putInOne(String key, Source source, boolean ifAbsent) throws IOException {
+    long bytesInFlight = source.sizeBytes() * source.atOnce();
     PutObjectRequest.Builder request =
         PutObjectRequest.builder()
             .bucket(calls.options().bucket())
             .key(key)
             .contentLength(source.sizeBytes())
-            .overrideConfiguration(calls.within(source.sizeBytes()));
+            .overrideConfiguration(calls.within(bytesInFlight));
     if (calls.options().checksums() == S3Checksums.WHEN_SUPPORTED) {
       request.checksumSHA256(Base64.getEncoder().encodeToString(source.digest().bytes()));
     } else {
@@ -145,7 +154,7 @@ final class S3Upload {
             ? AsyncRequestBody.empty()
             : PartedUpload.body(source, 0, source.sizeBytes());
     calls.await(
-        "putting " + key, source.sizeBytes(), calls.client().putObject(request.build(), body));
+        "putting " + key, bytesInFlight, calls.client().putObject(request.build(), body));
   }
 
   /** Deletes the object if the store has stored wrong bytes, so that nobody uses it. */
