@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** {@code asset upload --direct} with a real S3 server. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(300) // includes the start of an S3 server
 class DirectUploadCommandTest {
   @TempDir Path directory;
 

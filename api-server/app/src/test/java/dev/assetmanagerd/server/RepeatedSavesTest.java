@@ -119,7 +119,8 @@ class RepeatedSavesTest extends VmFixture {
     boot("outage", 2, "");
     limitTo(2.5);
     cutOff(host);
-    for (int i = 0; i < 16; i++) {
+    int saves = Integer.getInteger("outage.saves", 16);
+    for (int i = 0; i < saves; i++) {
       ok(call(i == 4 ? host.start() : host, "Save", name, change(1)));
     }
     long heldBytes = 0;
@@ -128,7 +129,7 @@ class RepeatedSavesTest extends VmFixture {
         heldBytes += Files.size(file);
       }
     }
-    assertThat(heldBytes).isLessThan(3L * 16 * CHANGE);
+    assertThat(heldBytes).isLessThan(3L * saves * CHANGE);
     network.heal();
     soon(() -> ok(call(host, "Await", name, "")));
     assertResumesElsewhere();

@@ -46,7 +46,10 @@ final class S3BlobParts implements BlobParts {
       if (objects.headInBucket(key).isPresent()) {
         throw new FileAlreadyExistsException(key);
       }
-      uploads.put(key, new S3Upload.Source(staged, Hashing.sha256(staged).digest(), sizeBytes, calls.options().partsInFlight()));
+      uploads.put(
+          key,
+          new S3Upload.Source(
+              staged, Hashing.sha256(staged).digest(), sizeBytes, calls.options().partsInFlight()));
     } finally {
       DurableFiles.discard(staged);
     }

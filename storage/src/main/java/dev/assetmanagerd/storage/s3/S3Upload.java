@@ -153,8 +153,7 @@ final class S3Upload {
         source.sizeBytes() == 0
             ? AsyncRequestBody.empty()
             : PartedUpload.body(source, 0, source.sizeBytes());
-    calls.await(
-        "putting " + key, bytesInFlight, calls.client().putObject(request.build(), body));
+    calls.await("putting " + key, bytesInFlight, calls.client().putObject(request.build(), body));
   }
 
   /** Deletes the object if the store has stored wrong bytes, so that nobody uses it. */
