@@ -144,6 +144,51 @@ class StaleDiffTest extends SaveFixture {
     assertThat(doubts(diff().setParent(last.getSet().getId()))).contains("memory");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"memory", "state"})
+  void fileFromBeforeTheLastSaveCannotJoinANewSnapshot(String old) throws IOException {
+    Files.move(vm.resolve("state"), vm.resolve("state.old"));
+    saveFull("newer", 'c');
+    pauseFull();
+    var mixed = paused(old.equals("memory") ? "full" : "saved", false);
+    mixed.getFilesBuilder(1).setSource(old.equals("state") ? "state.old" : "state");
+    assertThatThrownBy(() -> save(mixed)).hasMessageContaining(old + "\" is older than");
+    assertThat(warnings(save(paused()))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void olderSnapshotIsKnownAfterItWasKeptElsewhere(boolean diff) throws IOException {
+    if (!diff) {
+      saveFull("diff", 'c');
+    }
+    Files.move(vm.resolve("diff"), home.resolve("kept"));
+    saveNewerWithIdleDisk();
+    Files.move(home.resolve("kept"), vm.resolve("kept"));
+    if (!diff) {
+      save(paused("kept", false));
+      pause(2);
+    }
+    assertThatThrownBy(() -> save(paused(diff ? "kept" : "saved", true))).hasMessageContaining("older than");
+  }
+
+  @Test
+  void pagesOfADiffAreNeededAfterACallThatNamedAnOlderOne() throws IOException {
+    assertThat(saveDiff("second", 'c', 1)).isEqualTo(pages("acaaaaaa"));
+    pauseInto("third", 'd', 3);
+    assertThatThrownBy(() -> save(paused("diff", true))).hasMessageContaining("older snapshot");
+    assertThatThrownBy(() -> saveDiff("fourth", 'e', 1)).hasMessageContaining("lacks pages");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"memory", "mem"})
+  void savedDiffCannotReplaceTheMemoryThatWasDropped(String name) throws IOException {
+    save(stopped());
+    var unflagged = paused("diff", false);
+    unflagged.getFilesBuilder(0).setName(name);
+    assertThatThrownBy(() -> save(unflagged)).hasMessageContaining("lacks the memory");
+  }
+
   private void saveNewerWithIdleDisk() throws IOException {
     write("newer", pages("cdcccccc"));
     write("state.2", "newer");

@@ -43,6 +43,12 @@ public record SaveFile(
     return source.isUnchangedSince(stamps.get(name()));
   }
 
+  /** Whether it is known to hold an older snapshot, and nothing was written to it since. */
+  public boolean isStaleIn(DirectoryRecord record) {
+    DirectoryRecord.Diff stale = record.getStaleFilesMap().get(source.stamp().getIdentity());
+    return stale != null && stale.getModifiedNanos() == source.modifiedNanos();
+  }
+
   /** Whether it was written after both the prepare and the last save. */
   public boolean isNewTo(DirectoryRecord record) {
     return !isUnchangedSince(record.getPublishedMap())

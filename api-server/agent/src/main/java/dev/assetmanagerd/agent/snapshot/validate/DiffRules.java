@@ -13,6 +13,7 @@ import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.storage.file.Ext4Options;
+import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.util.ArrayList;
 import java.util.List;
@@ -122,12 +123,14 @@ record DiffRules(VmHistory history, Findings findings) {
   void checkUnflagged() {
     DirectoryRecord record = history.record();
     for (SaveFile file : history.input().memory()) {
-      if (history.isQemu() || !history.mayBeDiff(file) || !file.isNewTo(record)) {
+      String name = file.name();
+      boolean lacksParent = KnownSets.file(history.parent(), name).isEmpty();
+      boolean savedAndDropped = lacksParent && file.isUnchangedSince(record.getPublishedMap());
+      if (history.isQemu() || !history.mayBeDiff(file) || !(file.isNewTo(record) || savedAndDropped)) {
         continue;
       }
-      String name = file.name();
       boolean certain = history.isFirecracker();
-      if (KnownSets.file(history.parent(), name).isEmpty() && hadMemory(name)) {
+      if (lacksParent && hadMemory(name)) {
         findings.rejectOrDoubt(
             ErrorReason.DIFF_UNUSABLE,
             certain,
@@ -156,7 +159,9 @@ record DiffRules(VmHistory history, Findings findings) {
   private boolean hadMemory(String name) {
     DirectoryRecord record = history.record();
     return Stream.concat(Stream.of(name), history.input().inventory().vmmFiles().stream())
-        .anyMatch(old -> record.containsPlaced(old) || record.containsPublished(old));
+        .anyMatch(old -> record.containsPlaced(old) || record.containsPublished(old))
+        || record.getPublishedMap().keySet().stream()
+            .anyMatch(old -> FileRole.of(old, true) == FileRole.MEMORY && !history.request().mentions(old));
   }
 
   private boolean lacksSkippedPages(SaveFile file) {

@@ -129,8 +129,19 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
       return record().containsPublished(memory.name())
           && !memory.isUnchangedSince(record().getPublishedMap());
     }
-    Diff stale = record().getStaleFilesMap().get(memory.source().stamp().getIdentity());
-    return stale != null && stale.getModifiedNanos() == memory.source().modifiedNanos();
+    // The record does not list a file that was elsewhere meanwhile, and older agents kept no times.
+    return memory.isStaleIn(record()) || (!memory.isDiff() && compareWithLastSaved(memory) < 0);
+  }
+
+  /**
+   * Negative if a file was written before the one that was last saved under its name, positive if
+   * after, and 0 if unknown. In a directory that the caller has filled, times prove nothing.
+   */
+  int compareWithLastSaved(SaveFile file) {
+    Placed saved = record().getPublishedMap().get(file.name());
+    return saved == null || !record().hasPrepared() || !file.isNewTo(record())
+        ? 0
+        : Long.compare(file.source().modifiedNanos(), saved.getModifiedNanos());
   }
 
   /** Whether the VM has its own, writable copy of a file of the origin. */
