@@ -17,19 +17,30 @@ public final class Ext4Options {
    */
   public static boolean mayFillGaps(Path file) {
     try {
-      long device = (long) Files.getAttribute(file, "unix:dev");
-      long major = (device >> 8) & 0xfff;
-      long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
-      Path name =
-          Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
-      List<String> options =
-          Files.readAllLines(Path.of("/proc/fs/ext4", String.valueOf(name), "options"));
-      Path limit = Path.of("/sys/fs/ext4", String.valueOf(name), "extent_max_zeroout_kb");
+      List<String> options = read("/proc/fs/ext4", file, "options");
       return (options.contains("data=journal")
               || !options.containsAll(List.of("delalloc", "dioread_nolock")))
-          && !Files.readAllLines(limit).contains("0");
+          && !read("/sys/fs/ext4", file, "extent_max_zeroout_kb").contains("0");
     } catch (IOException e) {
       return true;
     }
+  }
+
+  /** False if the options cannot be read. */
+  public static boolean lacksDelayedAllocation(Path file) {
+    try {
+      List<String> options = read("/proc/fs/ext4", file, "options");
+      return options.contains("nodelalloc") || options.contains("data=journal");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static List<String> read(String root, Path file, String setting) throws IOException {
+    long device = (long) Files.getAttribute(file, "unix:dev");
+    long major = (device >> 8) & 0xfff;
+    long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
+    Path name = Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
+    return Files.readAllLines(Path.of(root, String.valueOf(name), setting));
   }
 }

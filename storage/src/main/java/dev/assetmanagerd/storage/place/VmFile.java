@@ -157,10 +157,12 @@ public final class VmFile {
         disk.type().equals("ext4")
             && Ext4Options.mayFillGaps(held.path())
             && nonZeroBytes() < dataBytes();
-    if (mayHaveAddedZeros && seemsPreallocated()) {
+    // A preallocation may leave no trace. With dioread_lock alone that is only a warning, because
+    // it is the default on some hosts, where nearly every correct diff would be rejected.
+    if (mayHaveAddedZeros && (Ext4Options.lacksDelayedAllocation(held.path()) || seemsPreallocated())) {
       throw refused(
           Reason.INEXACT_HOLES,
-          "seems to be preallocated, so ext4 may have added pages of zeros to this diff. Take a full snapshot, and let the VMM create the file of each diff, or "
+          "has pages of zeros, which this ext4 may have added if the file was preallocated. Take a full snapshot now. Before the next diff, "
               + Ext4Options.REMEDY);
     }
     exactHoles = true;

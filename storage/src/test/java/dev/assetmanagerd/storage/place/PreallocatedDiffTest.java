@@ -30,22 +30,29 @@ class PreallocatedDiffTest {
       strings = {"defaults", "dioread_nolock", "nodelalloc", "data=journal", "dioread_lock"})
   void diffHasExactlyTheWrittenPagesOrIsRejected(String options) throws Exception {
     try (ScratchFileSystem disk = ScratchFileSystem.ext4(temp, options)) {
-      for (int[] pages : new int[][] {{PAGES, 129}, {PAGES, PAGES}, {129, 129}, {129, PAGES}}) {
-        long allocated = pages[0];
-        int end = pages[1];
-        Path vm = Files.createDirectory(disk.directory().resolve(allocated + "-" + end));
-        assertThat(Preallocation.tryAllocate(vm.resolve("allocated"), allocated * PAGE)).isTrue();
-        List<Data> written = writeEveryFourthPage(vm.resolve("allocated"), end);
-        assertThat(writeEveryFourthPage(vm.resolve("sparse"), end)).isEqualTo(written);
+      for (int[] pages :
+          new int[][] {{0, PAGES, 129}, {0, PAGES, PAGES}, {0, 129, 129}, {0, 129, PAGES}, {64, 129, 129}}) {
+        int start = pages[0];
+        long allocated = pages[1];
+        int end = pages[2];
+        Path vm = Files.createDirectory(disk.directory().resolve(start + "-" + allocated + "-" + end));
+        Path file = vm.resolve("allocated");
+        assertThat(Preallocation.tryAllocate(file, allocated * PAGE)).isTrue();
+        if (start > 0) {
+          assertThat(Preallocation.tryPunchHole(file, 0, (long) start * PAGE)).isTrue();
+        }
+        List<Data> written = writeEveryFourthPage(file, start, end, 0);
+        assertThat(writeEveryFourthPage(vm.resolve("sparse"), start, end, 1)).isEqualTo(written);
 
         try (VmFiles files = new Placement(List.of(disk.directory()), Clock.systemUTC()).open(vm)) {
           assertThat(pagesOf(files.file("sparse"))).isEqualTo(written);
-          if (!options.equals("defaults")) {
-            assertThat(files.file("sparse").mayHaveAddedZeros())
-                .isEqualTo(!options.equals("dioread_nolock"));
-          }
           try {
-            assertThat(pagesOf(files.file("allocated"))).isEqualTo(written);
+            if (!pagesOf(files.file("allocated")).equals(written)) {
+              // Mounts that can be a default only warn of a preallocation that has left no trace.
+              assertThat(options).isIn("defaults", "dioread_lock");
+              assertThat(start).isPositive();
+              assertThat(files.file("allocated").mayHaveAddedZeros()).isTrue();
+            }
           } catch (PlacementException e) {
             assertThat(e).hasMessageContaining("preallocated");
             assertThat(options).isNotEqualTo("dioread_nolock");
@@ -60,16 +67,18 @@ class PreallocatedDiffTest {
     return diff.data();
   }
 
-  /** The first of them is a page that the guest has zeroed. */
-  private static List<Data> writeEveryFourthPage(Path file, int end) throws IOException {
+  /** Also writes the last three gaps, where ext4 would leave a trace of a preallocation. */
+  private static List<Data> writeEveryFourthPage(Path file, int start, int end, int firstFill) throws IOException {
     List<Data> written = new ArrayList<>();
-    byte[] bytes = new byte[PAGE];
+    byte[] bytes = new byte[13 * PAGE];
+    Arrays.fill(bytes, (byte) firstFill);
     try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
       out.setLength(PAGES * PAGE);
-      for (long page = 0; page < end; page += 4) {
+      for (long page = start; page + 13 <= end; page += 4) {
+        int count = page + 13 == end ? 13 : 1;
         out.seek(page * PAGE);
-        out.write(bytes);
-        written.add(new Data(page * PAGE, (page + 1) * PAGE));
+        out.write(bytes, 0, count * PAGE);
+        written.add(new Data(page * PAGE, (page + count) * PAGE));
         Arrays.fill(bytes, (byte) 1);
       }
     }
