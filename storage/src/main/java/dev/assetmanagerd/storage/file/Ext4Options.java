@@ -40,7 +40,8 @@ public final class Ext4Options {
     long device = (long) Files.getAttribute(file, "unix:dev");
     long major = (device >> 8) & 0xfff;
     long minor = (device & 0xff) | ((device >> 12) & 0xfff00);
-    Path name = Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
+    Path name =
+        Files.readSymbolicLink(Path.of("/sys/dev/block", major + ":" + minor)).getFileName();
     return Files.readAllLines(Path.of(root, String.valueOf(name), setting));
   }
 }

@@ -159,7 +159,8 @@ public final class VmFile {
             && nonZeroBytes() < dataBytes();
     // A preallocation may leave no trace. With dioread_lock alone that is only a warning, because
     // it is the default on some hosts, where nearly every correct diff would be rejected.
-    if (mayHaveAddedZeros && (Ext4Options.lacksDelayedAllocation(held.path()) || seemsPreallocated())) {
+    if (mayHaveAddedZeros
+        && (Ext4Options.lacksDelayedAllocation(held.path()) || seemsPreallocated())) {
       throw refused(
           Reason.INEXACT_HOLES,
           "has pages of zeros, which this ext4 may have added if the file was preallocated. Take a full snapshot now. Before the next diff, "

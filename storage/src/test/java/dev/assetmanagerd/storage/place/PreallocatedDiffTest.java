@@ -31,11 +31,14 @@ class PreallocatedDiffTest {
   void diffHasExactlyTheWrittenPagesOrIsRejected(String options) throws Exception {
     try (ScratchFileSystem disk = ScratchFileSystem.ext4(temp, options)) {
       for (int[] pages :
-          new int[][] {{0, PAGES, 129}, {0, PAGES, PAGES}, {0, 129, 129}, {0, 129, PAGES}, {64, 129, 129}}) {
+          new int[][] {
+            {0, PAGES, 129}, {0, PAGES, PAGES}, {0, 129, 129}, {0, 129, PAGES}, {64, 129, 129}
+          }) {
         int start = pages[0];
         long allocated = pages[1];
         int end = pages[2];
-        Path vm = Files.createDirectory(disk.directory().resolve(start + "-" + allocated + "-" + end));
+        Path vm =
+            Files.createDirectory(disk.directory().resolve(start + "-" + allocated + "-" + end));
         Path file = vm.resolve("allocated");
         assertThat(Preallocation.tryAllocate(file, allocated * PAGE)).isTrue();
         if (start > 0) {
@@ -68,7 +71,8 @@ class PreallocatedDiffTest {
   }
 
   /** Also writes the last three gaps, where ext4 would leave a trace of a preallocation. */
-  private static List<Data> writeEveryFourthPage(Path file, int start, int end, int firstFill) throws IOException {
+  private static List<Data> writeEveryFourthPage(Path file, int start, int end, int firstFill)
+      throws IOException {
     List<Data> written = new ArrayList<>();
     byte[] bytes = new byte[13 * PAGE];
     Arrays.fill(bytes, (byte) firstFill);

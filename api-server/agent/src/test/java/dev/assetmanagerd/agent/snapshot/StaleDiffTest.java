@@ -169,7 +169,8 @@ class StaleDiffTest extends SaveFixture {
       save(paused("kept", false));
       pause(2);
     }
-    assertThatThrownBy(() -> save(paused(diff ? "kept" : "saved", true))).hasMessageContaining("older than");
+    assertThatThrownBy(() -> save(paused(diff ? "kept" : "saved", true)))
+        .hasMessageContaining("older than");
   }
 
   @Test
@@ -187,6 +188,23 @@ class StaleDiffTest extends SaveFixture {
     var unflagged = paused("diff", false);
     unflagged.getFilesBuilder(0).setName(name);
     assertThatThrownBy(() -> save(unflagged)).hasMessageContaining("lacks the memory");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"mem", "pages"})
+  void olderSnapshotIsKnownAfterTheMemoryWasRenamed(String name) throws IOException {
+    saveFull("full", 'c');
+    write("newer", pages("cdcccccc"));
+    write("state.2", "newer");
+    var renamed = paused("newer", false).addOmit("memory");
+    renamed.getFilesBuilder(0).setName(name).setShared(true);
+    renamed.getFilesBuilder(1).setSource("state.2").setName("vmstate");
+    save(renamed.addOmit("state"));
+    save(paused("full", false).addOmit(name).addOmit("vmstate"));
+
+    assertThatThrownBy(() -> saveDiff("next", 'e', 2)).hasMessageContaining("older than");
+    saveFull("full", 'f');
+    assertThat(saveDiff("last", 'g', 2)).isEqualTo(pages("ffgfffff"));
   }
 
   private void saveNewerWithIdleDisk() throws IOException {

@@ -70,7 +70,11 @@ final class SaveAttempts {
     }
     for (SetFile old : record.getLast().getVariant().getFilesList()) {
       if (FileRole.of(old.getName(), old.getShared()) == FileRole.MEMORY
-          && written.stream().noneMatch(file -> file.name().equals(old.getName()) && !(file.isDiff() && file.isStaleIn(record)))) {
+          && written.stream()
+              .noneMatch(
+                  file ->
+                      file.name().equals(old.getName())
+                          && !(file.isDiff() && file.isStaleIn(record)))) {
         for (FileFacts file :
             unnamedMemory(input, other -> other.sizeBytes() == old.getSizeBytes())) {
           pages.merge(old.getName(), directory.file(file.name()).data(), Diffs::union);

@@ -11,9 +11,9 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.storage.file.Ext4Options;
-import dev.assetmanagerd.manifest.FileRole;
 import dev.assetmanagerd.storage.place.Diffs;
 import java.util.ArrayList;
 import java.util.List;
@@ -126,7 +126,9 @@ record DiffRules(VmHistory history, Findings findings) {
       String name = file.name();
       boolean lacksParent = KnownSets.file(history.parent(), name).isEmpty();
       boolean savedAndDropped = lacksParent && file.isUnchangedSince(record.getPublishedMap());
-      if (history.isQemu() || !history.mayBeDiff(file) || !(file.isNewTo(record) || savedAndDropped)) {
+      if (history.isQemu()
+          || !history.mayBeDiff(file)
+          || !(file.isNewTo(record) || savedAndDropped)) {
         continue;
       }
       boolean certain = history.isFirecracker();
@@ -159,9 +161,9 @@ record DiffRules(VmHistory history, Findings findings) {
   private boolean hadMemory(String name) {
     DirectoryRecord record = history.record();
     return Stream.concat(Stream.of(name), history.input().inventory().vmmFiles().stream())
-        .anyMatch(old -> record.containsPlaced(old) || record.containsPublished(old))
+            .anyMatch(old -> record.containsPlaced(old) || record.containsPublished(old))
         || record.getPublishedMap().keySet().stream()
-            .anyMatch(old -> FileRole.of(old, true) == FileRole.MEMORY && !history.request().mentions(old));
+            .anyMatch(old -> history.isFormerName(old, FileRole.MEMORY));
   }
 
   private boolean lacksSkippedPages(SaveFile file) {

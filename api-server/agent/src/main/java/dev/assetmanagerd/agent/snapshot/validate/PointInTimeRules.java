@@ -51,16 +51,22 @@ record PointInTimeRules(VmHistory history, Findings findings) {
 
   /** A snapshot from before the last save fits only with its own state, and only if it is full. */
   private void checkNotMixed(SaveFile memory) {
-    String problem = "%s is older than the VM's last save, and does not match the rest of this one; take a full snapshot";
+    String problem =
+        "%s is older than the VM's last save, and does not match the rest of this one; take a full snapshot";
     int memoryOrder = history.compareWithLastSaved(memory);
     List<SaveFile> states = history.input().with(FileRole.STATE);
     boolean newState = states.stream().anyMatch(state -> history.compareWithLastSaved(state) > 0);
     if (memoryOrder < 0 && (newState || memory.isDiff())) {
-      findings.rejectOrDoubt(ErrorReason.SNAPSHOT_INCONSISTENT, newState && history.isFirecracker(), memory.name(), problem);
+      findings.rejectOrDoubt(
+          ErrorReason.SNAPSHOT_INCONSISTENT,
+          newState && history.isFirecracker(),
+          memory.name(),
+          problem);
     }
     for (SaveFile state : states) {
       if (memoryOrder > 0 && history.compareWithLastSaved(state) < 0) {
-        findings.doubt(ErrorReason.SNAPSHOT_INCONSISTENT, state.name(), quoting(problem, state.name()));
+        findings.doubt(
+            ErrorReason.SNAPSHOT_INCONSISTENT, state.name(), quoting(problem, state.name()));
       }
     }
   }

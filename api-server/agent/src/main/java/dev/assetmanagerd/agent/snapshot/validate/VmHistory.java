@@ -20,6 +20,7 @@ import dev.assetmanagerd.manifest.HostFacts;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.Diffs;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -126,22 +127,42 @@ public record VmHistory(SaveInput input, KnownSet parent, KnownSet origin) {
   /** Whether memory replaces that of the last save, although the VMM has written newer memory. */
   boolean isSuperseded(SaveFile memory) {
     if (!memory.isNewTo(record())) {
-      return record().containsPublished(memory.name())
-          && !memory.isUnchangedSince(record().getPublishedMap());
+      return lastSaved(memory)
+          .filter(saved -> !memory.source().isUnchangedSince(saved))
+          .isPresent();
     }
     // The record does not list a file that was elsewhere meanwhile, and older agents kept no times.
     return memory.isStaleIn(record()) || (!memory.isDiff() && compareWithLastSaved(memory) < 0);
   }
 
   /**
-   * Negative if a file was written before the one that was last saved under its name, positive if
+   * Negative if a file was written before the one that was last saved in its place, positive if
    * after, and 0 if unknown. In a directory that the caller has filled, times prove nothing.
    */
   int compareWithLastSaved(SaveFile file) {
-    Placed saved = record().getPublishedMap().get(file.name());
+    Placed saved = lastSaved(file).orElse(null);
     return saved == null || !record().hasPrepared() || !file.isNewTo(record())
         ? 0
         : Long.compare(file.source().modifiedNanos(), saved.getModifiedNanos());
+  }
+
+  /** The newest saved file of this name, or of a name that it may have replaced. */
+  private Optional<Placed> lastSaved(SaveFile file) {
+    return Maps.filterKeys(
+            record().getPublishedMap(),
+            name -> name.equals(file.name()) || isFormerName(name, file.role()))
+        .values()
+        .stream()
+        .max(Comparator.comparingLong(Placed::getModifiedNanos));
+  }
+
+  /** Whether a name that was saved earlier stood for a role, and this save no longer uses it. */
+  boolean isFormerName(String name, FileRole role) {
+    FileRole byName = FileRole.of(name, true);
+    return !request().roles().containsKey(name)
+        && (byName == FileRole.UNKNOWN
+            ? role != FileRole.STATE && input.inventory().vmmFiles().contains(name)
+            : byName == role);
   }
 
   /** Whether the VM has its own, writable copy of a file of the origin. */
