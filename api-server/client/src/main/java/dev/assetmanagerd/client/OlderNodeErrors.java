@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
  * Translates the errors of older nodes, which send only words. Older commands and agents match the
  * same words, so nodes must keep them.
  */
-final class OlderNodeErrors {
+public final class OlderNodeErrors {
   private static final Pattern QUOTED = Pattern.compile("\"([^\"]+)\"");
 
   private OlderNodeErrors() {}
@@ -47,5 +47,11 @@ final class OlderNodeErrors {
     return invalid && words.contains(", but the bytes of the ")
         ? ErrorReason.CHECKSUM_MISMATCH
         : ErrorReason.OTHER;
+  }
+
+  /** Whether a node could not finish a direct upload, because the store has no object for it. */
+  public static boolean foundNoUploadedBytes(CallFailedException e) {
+    return e.code() == Status.Code.FAILED_PRECONDITION
+        && String.valueOf(e.getMessage()).contains("has no bytes of the upload");
   }
 }

@@ -8,6 +8,7 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.client.OlderNodeErrors;
 import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.transfer.v1.OpenUploadResponse;
 import dev.assetmanagerd.transfer.v1.SentParts;
@@ -70,8 +71,7 @@ final class DirectUpload {
         return calls.finish(id, file, parts::get);
       } catch (CallFailedException e) {
         // After a failover, an older node ignores the parts, and finds no bytes.
-        if (e.code() != Status.Code.FAILED_PRECONDITION
-            || !String.valueOf(e.getMessage()).contains("has no bytes of the upload")) {
+        if (!OlderNodeErrors.foundNoUploadedBytes(e)) {
           throw e;
         }
       }
