@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
@@ -8,6 +9,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -131,7 +133,9 @@ class RepeatedSavesTest extends VmFixture {
     }
     assertThat(heldBytes).isLessThan(3L * saves * CHANGE);
     network.heal();
-    soon(() -> ok(call(host, "Await", name, "")));
+    await()
+        .atMost(Duration.ofSeconds(5L * saves))
+        .untilAsserted(() -> ok(call(host, "Await", name, "")));
     assertResumesElsewhere();
   }
 
