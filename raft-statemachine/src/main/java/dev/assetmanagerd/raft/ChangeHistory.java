@@ -13,25 +13,25 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The latest changes that this node has applied, in memory. All watchers read from it, so a slow
- * one holds nothing. Thread-safe.
+ * Keeps the latest applied changes in memory. All watchers share it, so a slow watcher needs no
+ * buffer of its own. Thread-safe.
  */
 public final class ChangeHistory {
   /** How long changes are kept, unless they exceed {@link #BYTES_MAX}. */
   public static final Duration KEPT = Duration.ofHours(1);
 
-  /** An estimate of the heap that changes may take. */
+  /** The limit on the estimated heap use of all stored changes. */
   public static final long BYTES_MAX = 24L << 20;
 
   private static final int OBJECT_BYTES = 400;
   private static final int LABEL_BYTES = 140;
 
-  /** The place after the first {@code changes} changes of a log entry. */
+  /** A position in the change stream: after the first {@code changes} changes of a log entry. */
   public record Position(long index, int changes) {
     private static final int ALL = Integer.MAX_VALUE;
     private static final Pattern TEXT = Pattern.compile("(\\d{1,18})(?:\\.(\\d{1,9}))?");
 
-    /** The place after a whole entry. */
+    /** The position after all changes of a log entry. */
     public static Position after(long index) {
       return new Position(index, ALL);
     }
@@ -47,7 +47,7 @@ public final class ChangeHistory {
           : Optional.empty();
     }
 
-    /** The same place in an entry whose index is higher by {@code offset}. */
+    /** Shifts the log index by {@code offset}. */
     public Position plus(long offset) {
       return new Position(index + offset, changes);
     }
@@ -58,7 +58,7 @@ public final class ChangeHistory {
     }
   }
 
-  /** Changes in the order of the log, and the place after them. */
+  /** Changes in log order, and the position from which to continue. */
   public record Page(List<Change> changes, Position end) {}
 
   private record Entry(List<Change> changes, long bytes, long nanos) {}
@@ -67,7 +67,7 @@ public final class ChangeHistory {
   private final TreeMap<Long, Entry> entries = new TreeMap<>();
   private long bytes;
 
-  /** All changes after this entry are here. */
+  /** The log index after which the history is complete. */
   private long forgotten = -1;
 
   private long applied = -1;
@@ -76,7 +76,7 @@ public final class ChangeHistory {
     this.nanoClock = nanoClock;
   }
 
-  /** Forgets all changes up to an entry, because some of them are unknown. */
+  /** Discards the history up to a log index, so that watchers cannot read across a gap. */
   public synchronized void beginAfter(long index) {
     forgotten = Math.max(forgotten, index);
     while (!entries.isEmpty() && entries.firstKey() <= index) {
@@ -118,25 +118,25 @@ public final class ChangeHistory {
     forgotten = Math.max(forgotten, oldest.getKey());
   }
 
-  /** Call this when reads see all entries up to an index. */
+  /** Shows watchers the changes up to an index. Call it once registry reads include that index. */
   public synchronized void applied(long index) {
     applied = index;
   }
 
-  /** The place after all that is applied. */
+  /** The position after the last applied entry. */
   public synchronized Position end() {
     return Position.after(applied);
   }
 
-  /** The earliest place from which {@link #read} works. */
+  /** The earliest position that {@link #read} accepts. */
   public synchronized Position beginning() {
     return Position.after(Math.max(0, forgotten));
   }
 
   /**
-   * Returns the next changes; empty if some of them are forgotten.
+   * Returns the next changes; empty if some of them were already discarded.
    *
-   * @param bytesMax the page ends with the change that exceeds this
+   * @param bytesMax a soft limit, which the last change of the page may exceed
    */
   public synchronized Optional<Page> read(Position from, int bytesMax) {
     if (from.index() <= forgotten && !from.equals(Position.after(forgotten))) {

@@ -31,10 +31,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies entries to the registry. Depends on the entry and the tables and on nothing else.
+ * Applies log entries to the registry. The result depends only on the entry and the tables.
  *
- * <p>Every command first checks everything and then writes, so a rejection leaves nothing to undo
- * and cannot spoil its neighbours in the transaction.
+ * <p>Every command validates before it writes, so a rejection needs no rollback and cannot affect
+ * other commands in the same transaction.
  */
 final class Applier {
 
@@ -48,7 +48,9 @@ final class Applier {
   private final Tally tally = new Tally();
   private int formatLevel;
 
-  /** A term that is known to have its epoch, so that further entries need no query. */
+  /**
+   * The last Raft term whose recovery epoch is known to be recorded. Avoids a query for each entry.
+   */
   private long epochTerm;
 
   Applier(Sql sql) {
@@ -63,9 +65,7 @@ final class Applier {
     reload();
   }
 
-  /**
-   * Reads again what is kept in memory: a transaction that changed it may have been rolled back.
-   */
+  /** Reloads the state cached in memory, because a rollback may have made it stale. */
   void reload() {
     formatLevel = migrations.level();
     epochTerm = 0;
@@ -77,7 +77,9 @@ final class Applier {
     return changes;
   }
 
-  /** What has been counted; to be told how the transaction ends. */
+  /**
+   * The running totals. The caller must tell them whether the transaction commits or rolls back.
+   */
   Tally tally() {
     return tally;
   }
@@ -88,9 +90,9 @@ final class Applier {
   }
 
   /**
-   * Refuses an entry that cannot be applied with certainty, before anything is changed.
+   * Checks that this program can apply an entry, before anything is changed.
    *
-   * @return the cluster clock once the entry has moved it
+   * @return the cluster clock after the entry
    * @throws RegistryException which must stop the node: a replica that skips an entry has diverged
    */
   static ClockState check(LogEntry entry, ClockState clock) {
@@ -132,7 +134,7 @@ final class Applier {
     changes.beginEntry(clockMillis);
     beginEpoch(entry);
     for (Command command : entry.getCommandsList()) {
-      // A new one for each command: the one before may have raised the level.
+      // Created for each command, because the previous one may have raised the format level.
       EntryTime time =
           new EntryTime(
               wallSeconds,
@@ -205,7 +207,7 @@ final class Applier {
     migrations.raise(formatLevel, level, time.clockMillis());
     formatLevel = level;
     changes.reload(level, time.clockMillis());
-    // Only when the trail begins: reloading it later would lose what is not saved yet.
+    // Reload only when auditing is first enabled. A later reload would lose unsaved events.
     if (!time.has(Feature.AUDIT) && Feature.AUDIT.isIn(level)) {
       audit.reload(level);
     }

@@ -16,7 +16,7 @@ import java.util.List;
 public record Fingerprint(String images, String usage) {
   private static final int DIGITS = 12;
 
-  /** Files of sets change only together with their set. */
+  /** Excludes the member files of sets, because they change only together with their set. */
   private static final String IS_IMAGE =
       "a.status <> 3 AND a.type <= "
           + AssetType.ASSET_TYPE_SET_VALUE

@@ -43,7 +43,7 @@ public final class FormatLevels {
   public static int neededBy(Command command) {
     CommandType<?, ?> type = RegistryFeatures.typeOf(command);
     int kind = type == null ? BASE : type.since().level();
-    // Fields that came later than their command.
+    // Some fields need a higher format level than the command that contains them.
     if (command.hasOrigin() || QuotaBook.isNeededBy(command)) {
       kind = Math.max(kind, Feature.AUDIT.level());
     }
@@ -176,7 +176,7 @@ public final class FormatLevels {
     return (Feature.AUDIT.isIn(level) ? fitted : fitted.clearOrigin()).build();
   }
 
-  /** The lowest level that has all these commands. */
+  /** The lowest format level that supports all these commands. */
   public static int neededBy(List<Command> commands) {
     int level = BASE;
     for (Command command : commands) {

@@ -110,7 +110,7 @@ public final class DataDirectory {
     return !owner.bootstrapped() && Files.notExists(database());
   }
 
-  /** The cluster's generation. See {@link NodeMarker}. */
+  /** The cluster's lineage. See {@link NodeMarker}. */
   public String lineage() {
     return owner.lineage();
   }
@@ -136,16 +136,13 @@ public final class DataDirectory {
     Incarnation.forget(root);
   }
 
-  /**
-   * If the node is one of the cluster's first members: the incarnation of each of them, by id.
-   * Otherwise empty.
-   */
+  /** The data directory id of each initial member, by node id. Empty if this node joined later. */
   public SortedMap<String, String> founders() {
     return owner.founders();
   }
 
   /**
-   * Configurations up to this log index are older than the node's membership; -1 if there are none.
+   * Raft configurations up to this log index predate this node's membership; -1 if there are none.
    */
   public long joinedBehind() {
     return owner.joinedBehind();
@@ -166,20 +163,20 @@ public final class DataDirectory {
     return owner.joined() && !owner.member();
   }
 
-  /** Notes that the cluster has added this node. */
+  /** Records that the cluster has added this node. */
   public synchronized void markMember() throws IOException {
     mark(owner.withMember());
   }
 
   /**
-   * Whether the node has ever had other members beside it, even if its configuration no longer
-   * names any.
+   * Whether this node has ever been in a cluster of several members, even if it is now configured
+   * alone.
    */
   public boolean grown() {
     return owner.grown();
   }
 
-  /** Notes, durably, that this node is about to have other members beside it. */
+  /** Durably records that this node is about to become part of a cluster of several members. */
   public synchronized void markGrown() throws IOException {
     if (!owner.grown()) {
       mark(owner.withGrown());
@@ -187,18 +184,18 @@ public final class DataDirectory {
   }
 
   /**
-   * Notes that the cluster has removed this node. Every later start is refused.
+   * Records that the cluster has removed this node. Every later start is refused.
    *
-   * @param reason for people; not empty
+   * @param reason shown to the operator; not empty
    */
   public synchronized void markRemoved(String reason) throws IOException {
     mark(owner.withRemoved(reason));
   }
 
   /**
-   * Notes that a restored node has started, and with which members.
+   * Records the first start of a restored node.
    *
-   * @param members ids of the first members of the restored cluster
+   * @param members ids of the initial members of the restored cluster
    */
   synchronized void markStarted(Set<String> members) throws IOException {
     if (owner.restored()) {
@@ -206,7 +203,7 @@ public final class DataDirectory {
     }
   }
 
-  /** The generation of a directory that was restored and not used since; otherwise empty. */
+  /** The lineage of a directory that was restored and not used since; otherwise empty. */
   public static Optional<String> restoredLineage(Path dataDirectory) throws IOException {
     Path marker = dataDirectory.resolve(MARKER);
     if (Files.notExists(marker)) {
@@ -217,7 +214,7 @@ public final class DataDirectory {
   }
 
   /**
-   * Notes that Raft has formatted its directory. Later starts without that directory are refused.
+   * Records that Raft has formatted its directory. Later starts without that directory are refused.
    */
   public synchronized void markBootstrapped() throws IOException {
     if (!owner.bootstrapped()) {
@@ -226,9 +223,9 @@ public final class DataDirectory {
   }
 
   /**
-   * Notes damage. Every start is refused with this reason until the directory is rebuilt.
+   * Marks the directory as damaged. Every start is refused until it is rebuilt.
    *
-   * @param reason for people; not empty
+   * @param reason shown to the operator; not empty
    */
   public synchronized void markDamaged(String reason) throws IOException {
     mark(owner.withDamaged(reason));

@@ -41,7 +41,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The two steps of deleting. */
+/** Deletes assets in two steps: first marks them as DELETING, then purges their records. */
 final class DeletionHandler {
   private static final String EXPIRED_OF_ASSET =
       "SELECT count(*) FROM leases AS l LEFT JOIN sessions AS s ON s.id = l.session_id"
@@ -85,13 +85,12 @@ final class DeletionHandler {
   }
 
   /**
-   * Decides for each asset by itself. A lease that has expired on the cluster clock does not hold:
-   * it is ended together with the marking, whether or not somebody has ended it before.
+   * Marks assets for deletion, deciding on each separately. Expired leases do not protect an asset,
+   * and are ended here.
    *
-   * <p>The blob is condemned with the last asset that needs it, unless an upload of the same bytes
-   * has reserved it; should that come to nothing, the sweep finds the blob. Where a backup may
-   * refer to it, it is kept for that instead. What is at an HTTP address is nobody's to delete
-   * here: of it, the record alone goes.
+   * <p>A blob is condemned with its last asset, unless a backup may need it or an upload has
+   * reserved it. If that upload fails, the sweep finds the blob. For an asset at an HTTP address,
+   * only the record is deleted.
    */
   Outcome mark(MarkDeleting command, EntryTime time) {
     if (command.getUndeleteMillis() < 0) {
@@ -108,14 +107,18 @@ final class DeletionHandler {
         marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
         continue;
       }
-      // Whoever names a member means it. A collection takes whatever is idle.
+      // Garbage collection keeps what deleted sets need for an undelete. An explicit deletion does
+      // not.
       boolean collected = command.getReason() == MarkDeleting.Reason.REASON_GARBAGE;
       mark(id, collected ? sparingDeletedSets(id, command, time) : command, time, marked);
     }
     return Outcome.newBuilder().setDeletionMarked(marked).build();
   }
 
-  /** The labels go with their assets. A condemned blob is gone with the last record of it. */
+  /**
+   * Removes marked assets and their labels. A condemned blob counts as deleted once its last asset
+   * is purged.
+   */
   Outcome purge(PurgeAssets command, EntryTime time) {
     AssetsPurged.Builder purged = AssetsPurged.newBuilder();
     for (String id : command.getAssetIdsList()) {
@@ -135,7 +138,7 @@ final class DeletionHandler {
     return Outcome.newBuilder().setAssetsPurged(purged).build();
   }
 
-  /** Returns a command that keeps the asset for as long as a deleted set needs it to come back. */
+  /** Extends the asset's undelete period to cover that of any deleted set that contains it. */
   private MarkDeleting sparingDeletedSets(String id, MarkDeleting command, EntryTime time) {
     long needed =
         time.has(Feature.FILES_OF_DELETED_SETS) ? new DeletedRows(sql, time).neededMillis(id) : 0;
@@ -222,14 +225,15 @@ final class DeletionHandler {
       if (SetRows.isFile(member)) {
         markFile(member, command, time, marked);
       } else {
-        // It was in use through the set, so it is not garbage at once.
+        // The member was in use through its set, so its idle time starts now.
         AssetUse.note(sql, member.getId(), time);
       }
     }
   }
 
   /**
-   * A file goes with its set, unless something else keeps it. That is no refusal of the command.
+   * Deletes a file of a deleted set. A file that is still needed is skipped, and not reported as
+   * refused.
    */
   private void markFile(
       Asset file, MarkDeleting ofSet, EntryTime time, DeletionMarked.Builder marked) {
@@ -256,8 +260,8 @@ final class DeletionHandler {
   }
 
   /**
-   * Purges a marked asset at once, and keeps it for undeleting. Returns whether its blob goes when
-   * that time is over.
+   * Purges a marked asset at once, but keeps its metadata for undeleting. Returns whether its blob
+   * will be deleted when the undelete period ends.
    */
   private boolean setAside(Asset asset, MarkDeleting command, EntryTime time) {
     undeletes.keep(asset, command, time);
@@ -268,7 +272,10 @@ final class DeletionHandler {
     return kept.goesWithDeleted(asset.getBackendValue(), asset.getLocation(), time);
   }
 
-  /** An operator may delete an earlier target, such as a broken image. A collection may not. */
+  /**
+   * Finds a channel that protects the asset. Former targets are protected only from garbage
+   * collection, so that an operator can delete a broken image.
+   */
   private Optional<String> channelOf(String id, MarkDeleting command, EntryTime time) {
     return new ChannelRows(sql, time.formatLevel())
         .holders(id).stream()
@@ -316,7 +323,10 @@ final class DeletionHandler {
 
   private record Blob(int backend, String location, int type, long sizeBytes) {}
 
-  /** If some assets were marked, the refused ones are left out: the caller did not name them. */
+  /**
+   * Builds the audit event. If any assets were marked, it omits the refused ones, which the caller
+   * did not name.
+   */
   private static AuditedChange.@Nullable Builder event(DeletionMarked outcome) {
     if (outcome.getMarkedCount() > 0 || outcome.getRefusedCount() == 0) {
       return Audit.eventIfAny(outcome.getMarkedList().stream().map(Asset::getId).toList());

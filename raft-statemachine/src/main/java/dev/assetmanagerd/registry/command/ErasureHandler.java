@@ -29,7 +29,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Erases VMs. Neither a backup nor the time for undeleting keeps their blobs. */
+/** Erases VMs. Their blobs are deleted regardless of backups and undelete periods. */
 final class ErasureHandler {
   static final RegistryFeature<ErasureHandler> FEATURE =
       new RegistryFeature<>(
@@ -101,7 +101,8 @@ final class ErasureHandler {
     DeletedRows deleted = new DeletedRows(sql, time);
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
-    // Older files are from its template. The saves of an imported VM are older than its record.
+    // Files from before this time belong to the VM's template. Saves count too, because those of an
+    // imported VM predate its record.
     long begin =
         saves.stream()
             .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
@@ -185,7 +186,7 @@ final class ErasureHandler {
             .toList(),
         time);
     erasure.getLocationsList().forEach(location -> eraseUnlessNeeded(backend, location, time));
-    // What the original erasure left may belong to a fork that this registry does not know yet.
+    // Blobs that the original erasure spared may belong to a fork that is not recovered yet.
     for (String location : rows.former(name)) {
       if (!erased.contains(location) && !condemnedBefore.contains(location)) {
         sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
@@ -195,8 +196,10 @@ final class ErasureHandler {
     return VmHandler.changed(List.of());
   }
 
-  /** Deleted saves must go before their files, which they would keep. */
-  /** A registry that was rolled back erases a VM at a lower revision than an earlier backup has. */
+  /**
+   * Whether all of the VM's saves predate the erasure. Revisions cannot decide this, because a
+   * rolled-back registry erases at a lower revision than an earlier backup has.
+   */
   private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryTime time) {
     String name = erasure.getName();
     List<String> saves = vms.snapshots().kept(name);
@@ -221,7 +224,7 @@ final class ErasureHandler {
   @CanIgnoreReturnValue
   private boolean eraseUnlessNeeded(int backend, String location, EntryTime time) {
     DeletedRows deleted = new DeletedRows(sql, time);
-    delete(filesAt(location, 0), time); // those that only a lease has kept
+    delete(filesAt(location, 0), time); // files that were kept only by a lease
     deleted.at(location).stream()
         .filter(
             file ->
@@ -247,7 +250,7 @@ final class ErasureHandler {
         createdSince);
   }
 
-  /** An asset that a set or a channel has stays. */
+  /** Deletes the assets, except those that a set or a channel refers to. */
   private void delete(List<String> ids, EntryTime time) {
     var unused =
         deletions.mark(
@@ -259,7 +262,7 @@ final class ErasureHandler {
             time);
   }
 
-  /** An upload that has reserved the blob begins again. */
+  /** Marks a blob for deletion even if it is reserved. The upload that reserved it must restart. */
   private void condemn(int backend, String location) {
     for (String table : List.of("kept_blobs", "unlisted_blobs", "blob_reservations")) {
       sql.update("DELETE FROM " + table + " WHERE location = ?", location);

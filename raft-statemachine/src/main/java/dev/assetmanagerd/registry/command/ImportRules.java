@@ -86,8 +86,8 @@ final class ImportRules {
   }
 
   /**
-   * The part of an asset to compare, as for registering. Leaves out the location of the bytes,
-   * which a repair may have changed, and facts about the bytes that {@code wanted} does not have.
+   * The fields that decide whether two assets are the same. Omits the location, which a repair may
+   * have changed, and content fields that {@code wanted} leaves unset.
    */
   private static Asset content(Asset asset, Asset wanted) {
     Asset.Builder content = AssetFields.content(asset, true).toBuilder().clearBackend();

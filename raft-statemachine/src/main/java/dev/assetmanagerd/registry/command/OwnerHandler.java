@@ -56,7 +56,10 @@ final class OwnerHandler {
     this.sql = context.sql();
   }
 
-  /** A claim that fails is no rejection, because it must stay failed. */
+  /**
+   * Applies a host's claim, report or release. A failed claim is recorded instead of rejected, so
+   * that a duplicate cannot succeed later.
+   */
   private Outcome sync(SyncVm command, EntryTime time) {
     HostState state = command.getState();
     if (state.getName().isEmpty()
@@ -120,8 +123,8 @@ final class OwnerHandler {
   }
 
   /**
-   * Takes a host's word for a claim that a recovery has lost. A failure records nothing, because a
-   * newer recovery record may still confirm the claim.
+   * Restores a claim that was lost in a recovery, trusting the host's report. A failure records
+   * nothing, because a newer recovery record may still confirm the claim.
    */
   private void reclaim(VmRows vms, SyncVm command) {
     HostState state = command.getState();
@@ -251,7 +254,7 @@ final class OwnerHandler {
       return Outcomes.rejected(Rule.RULE_VM_STATE, "name", otherOwner.get());
     }
     if (!old.hasOwner() && !command.getOwnershipToken().isEmpty()) {
-      // A repetition must not clear the list of lost saves.
+      // A repeated release must not clear the list of lost saves.
       return VmHandler.about(vms, name, VmHandler.changed(List.of()));
     }
     if (VmRows.busy(name, old).isPresent()) {
@@ -266,7 +269,7 @@ final class OwnerHandler {
     return VmHandler.about(vms, name, VmHandler.changed(givenUp(old)));
   }
 
-  /** What a VM loses with its owner. */
+  /** Warnings about the data that a VM loses when it is released by force. */
   static List<String> givenUp(VmRecord vm) {
     List<String> warnings = new ArrayList<>();
     if (vm.hasOwner()) {

@@ -33,7 +33,7 @@ public record ReplacedSaves(ReadContext context) {
     VmNote.Builder replaced = VmNote.newBuilder();
     List<Supplier<DeletedRecord>> all = candidates(record.getName());
     for (int i = 0; i < all.size(); i++) {
-      // Each save rewrites the record, so it lists fewer and fewer of the older ones.
+      // To keep the record small, list older saves at exponentially growing intervals.
       if (Integer.bitCount(i) <= 1 || i == all.size() - 1) {
         DeletedRecord save = all.get(i).get();
         if (wasReplaced(save, record)) {

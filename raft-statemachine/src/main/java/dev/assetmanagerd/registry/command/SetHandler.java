@@ -95,7 +95,7 @@ final class SetHandler {
                 .map(RegisterAsset::getAsset)
                 .filter(part -> kept.isNewToBackups(part, time))
                 .toList();
-    // The set goes first, because only it can still be rejected.
+    // Register the set before its files, because only the set can still be rejected.
     Outcome outcome = refusal == null ? assets.registerPart(command.getSet(), time) : refusal;
     if (!outcome.hasAssetRegistered()) {
       return outcome;
@@ -244,7 +244,9 @@ final class SetHandler {
     return new QuotaBook(sql).refusal(owners, command, time);
   }
 
-  /** Whether an asset that has a member's id can stand for it. */
+  /**
+   * Whether an asset is the one that the set expects, and does not merely reuse the member's id.
+   */
   static boolean isMember(AssetOrBuilder asset, SetMember member) {
     return asset.getChecksum().equals(member.getChecksum())
         && asset.getType() != AssetType.ASSET_TYPE_SET

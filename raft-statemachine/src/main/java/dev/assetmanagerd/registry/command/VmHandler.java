@@ -75,7 +75,10 @@ final class VmHandler {
         : Outcomes.rejected(Rule.RULE_VM_REPLACED, "uid", VmText.replaced(name));
   }
 
-  /** Adds what a replay needs to describe the VM after another one has taken its name. */
+  /**
+   * Adds the VM's identity to an outcome, so that a retried call describes the same VM even if its
+   * name has been reused.
+   */
   static Outcome about(VmRows vms, String name, Outcome outcome) {
     if (!Feature.VM_IDENTITY.isIn(vms.formatLevel())) {
       return outcome;
@@ -204,7 +207,9 @@ final class VmHandler {
     return about(vms, name, changed(OwnerHandler.givenUp(vm.get())));
   }
 
-  /** The head must come back. Older saves may be purged already. */
+  /**
+   * Undeletes a VM. Its latest save must still be restorable; older saves may already be purged.
+   */
   private Outcome undelete(UndeleteVm command, EntryTime time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();

@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What the registration of a snapshot does to its VM. */
+/** Updates a VM's record when a new save is registered as its head. */
 record VmHeads(Sql sql, EntryTime time) {
   @Nullable Outcome refusal(RegisterSet command) {
     VmRows vms = new VmRows(sql, time);
@@ -75,7 +75,7 @@ record VmHeads(Sql sql, EntryTime time) {
     vms.renew(name, vm);
   }
 
-  /** An owner's save has the image of the head that it follows. */
+  /** Records a save's image. A save from the VM's owner inherits it from the previous head. */
   private SnapshotRecord withImage(SnapshotRows snapshots, RegisterSet command) {
     SnapshotRecord.Builder snapshot =
         command.getSnapshot().toBuilder().setImage(command.getHead().getImage());
@@ -120,7 +120,7 @@ record VmHeads(Sql sql, EntryTime time) {
     if (command.getClaim() != 0) {
       return vms.get(name).toBuilder().setSaveNumber(command.getSaveNumber());
     }
-    // Each PublishSnapshot gives all options anew.
+    // Each PublishSnapshot call replaces all of the VM's options.
     return vms.find(name)
         .filter(vm -> !vm.getDeleted())
         .map(VmRecord::toBuilder)

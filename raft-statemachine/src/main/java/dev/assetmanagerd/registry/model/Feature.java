@@ -1,9 +1,10 @@
 package dev.assetmanagerd.registry.model;
 
 /**
- * What each format level brings. A new command, table or rule gets a constant here.
+ * The features that each format level introduces. A new command, table or rule gets a constant
+ * here.
  *
- * <p>Add constants at the end only: the state hash takes the tables in this order.
+ * <p>Add constants only at the end, because the state hash reads the tables in this order.
  */
 public enum Feature {
   /** Assets, leases, sessions, blobs, builds and uploads. */
@@ -21,7 +22,9 @@ public enum Feature {
   QUOTAS(3),
   /** Limits on the size of an asset, and on the labels in one outcome. */
   SIZE_LIMITS(3),
-  /** The outcome of a deletion that found nothing is not remembered. */
+  /**
+   * A deletion that found nothing is not stored under its idempotency key, so a retry runs again.
+   */
   REPEATABLE_DELETIONS(3),
   LARGER_PRUNING_BATCHES(3),
 
@@ -40,7 +43,7 @@ public enum Feature {
   PULLS(5),
   /** Indexes for searching and sorting assets. */
   SEARCH(5),
-  /** Deleted assets remember the garbage collection that took them. */
+  /** Deleted assets record which garbage collection run deleted them. */
   COLLECTIONS(5),
   /** Pulls can add an init, and warm the hosts before they move a channel. */
   PULL_OPTIONS(6),
@@ -53,13 +56,18 @@ public enum Feature {
   SETS(6),
   STORE_MOVES(6),
 
-  /** A set is available only with all its members, and uploading their bytes heals it. */
+  /**
+   * A set is available only while all its members are. Uploading the missing content repairs it.
+   */
   SET_STATUS(7),
-  /** Snapshots can have packs, proofs, a VM, and a lease that is announced ahead. */
+  /**
+   * Saves can have packs, verified digests, a VM name, and a lease whose id is issued before the
+   * upload.
+   */
   SNAPSHOTS(7),
-  /** A deleted file can be undeleted for as long as a deleted set that has it. */
+  /** A deleted file stays restorable for as long as any deleted set that contains it. */
   FILES_OF_DELETED_SETS(8),
-  /** VMs have a record, and snapshots a note. */
+  /** VMs have their own records, and saves have additional metadata. */
   VMS(8),
   /**
    * The blobs of snapshots get locations that are never used again, and need no lasting tombstones.

@@ -48,7 +48,7 @@ public final class BlobQueries {
       "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
 
   /**
-   * A blob, as its assets describe it.
+   * A blob with the checksum and size that its assets record.
    *
    * @param checksum lower-case hexadecimal SHA-256
    */
@@ -164,8 +164,8 @@ public final class BlobQueries {
   }
 
   /**
-   * Whether something here depends on the cluster clock: a reservation, an unfinished build, or a
-   * failed build that may not be retried yet.
+   * Whether any timeout on the cluster clock is running: for a reservation, an unfinished build, or
+   * the retry of a failed build.
    */
   public boolean hasDeadlines() {
     return sql.first(RESERVED, row -> true, clockMillis).isPresent()

@@ -20,7 +20,10 @@ public final class BlobRows {
   /** How long the location of a deleted blob is not used again. */
   static final long GONE_MILLIS = 30L * 24 * 3600 * 1000;
 
-  /** The same for a unique location, which is safe once the clock has passed its number. */
+  /**
+   * How long a deleted blob's unique location stays blocked. Such locations are numbered by the
+   * clock, so they cannot recur once it has advanced.
+   */
   private static final long UNIQUE_GONE_MILLIS = 60_000;
 
   private static final String CONDEMNED =
@@ -64,7 +67,7 @@ public final class BlobRows {
     this.sql = sql;
   }
 
-  /** Protects bytes that are about to be stored and registered. */
+  /** Protects a blob from deletion while it is uploaded and registered. */
   public record Reservation(
       int backend, String location, String checksum, long sizeBytes, long expiresAt) {
     public boolean live(long clockMillis) {

@@ -17,15 +17,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Notes what commands do to assets, leases, builds, channels and VMs, for those who watch. Every
- * replica notes the same.
+ * Records changes to assets, leases, builds, channels and VMs for watchers. Every replica records
+ * the same changes.
  *
- * <p>Temporary triggers report the rows, so no command can forget to, and the file stays as it is.
- * Commands report channels and labels themselves, because a trigger cannot tell what a whole
- * command did to them.
+ * <p>Temporary SQLite triggers report changed rows, so no command can forget to, and the stored
+ * schema is unaffected. Commands report channels and labels themselves, because a trigger cannot
+ * see a whole command's effect on them.
  */
 public final class ChangeCapture {
-  /** The changes of one entry are given up beyond this: they would not fit into the history. */
+  /**
+   * If one entry has more changes than this, they are dropped, because the history could not hold
+   * them.
+   */
   private static final int CHANGES_MAX = 50_000;
 
   private static final int CACHED_BYTES_MAX = 1 << 20;
@@ -33,7 +36,7 @@ public final class ChangeCapture {
   private static final String COUNTERS =
       "SELECT lease_count, last_accessed_at FROM assets WHERE id = ?";
 
-  // Each reports id, asset and details.
+  // The columns that each trigger reports: the row's id, its asset's id, and further details.
   private static final String ASSET = "ROW.id, ROW.id";
   private static final String LEASE = "ROW.id, ROW.asset_id, ROW.acquired_by, ROW.session_id";
   private static final String BUILD =
@@ -41,7 +44,7 @@ public final class ChangeCapture {
           + " WHEN 5 THEN 'failed' ELSE 'building' END, iif(ROW.state = 4, 100, ROW.percent), ROW.error";
 
   private record Noted(Change.Kind kind, Change.Action action, List<String> columns) {
-    /** An asset comes before its leases, and goes after them. */
+    /** Orders changes so that an asset is added before its leases, and removed after them. */
     int rank() {
       return kind == Change.Kind.KIND_ASSET && action == Change.Action.ACTION_REMOVED
           ? Integer.MAX_VALUE
@@ -59,10 +62,15 @@ public final class ChangeCapture {
   private final List<Change.Builder> reported = new ArrayList<>();
   private final List<Change> ofEntry = new ArrayList<>();
 
-  /** Assets that the command has purged together with marking them. */
+  /**
+   * Assets that the current command has both marked for deletion and purged, so their rows are
+   * gone.
+   */
   private final Map<String, Asset> purged = new HashMap<>();
 
-  /** Assets without their counters. Saves three queries for each lease. */
+  /**
+   * Caches assets without their lease count and access time. Avoids three queries for each lease.
+   */
   private final Map<String, Asset> assets = new HashMap<>();
 
   private int cachedBytes;
@@ -160,7 +168,7 @@ public final class ChangeCapture {
     asset(assetId).ifPresent(asset -> purged.put(assetId, asset));
   }
 
-  /** Call this after each command, while its assets are as it left them. */
+  /** Collects a command's changes. Call it before the next command modifies any asset. */
   public void endCommand(Command command, long index, long wallMillis) {
     vms.endCommand(command);
     ofCommand.sort(ORDER);

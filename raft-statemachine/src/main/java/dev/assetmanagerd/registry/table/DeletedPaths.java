@@ -25,7 +25,7 @@ public record DeletedPaths(Sql sql, int formatLevel) {
               + StoreRows.STORED
               + " AND substr(location, 4, 64) <> checksum ORDER BY number");
 
-  /** Records the deletion of an asset. For each path, the last one counts. */
+  /** Records the checksum of a deleted asset, replacing any earlier record for its path. */
   public void add(AssetOrBuilder asset) {
     if (exist()
         && asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP

@@ -17,13 +17,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records the assets that can be undeleted. Below their format level, it finds none.
+ * Records the assets that can be undeleted. Empty if the format level predates undeleting.
  *
- * <p>They are not in {@code assets}, so their ids are free, and no query of assets has to leave
- * them out.
+ * <p>They are not in {@code assets}, so their ids can be reused, and queries of assets need not
+ * filter them out.
  */
 public final class DeletedRows {
-  /** Finds the deleted sets that need an asset to come back. */
+  /** Maps each asset to the deleted sets that cannot be undeleted without it. */
   public static final Table MEMBERS =
       Table.table(
           Feature.SETS,
@@ -98,7 +98,10 @@ public final class DeletedRows {
         : Optional.empty();
   }
 
-  /** The latest deletion of a member. Its id may have had other bytes since. */
+  /**
+   * The latest deletion of a set's member. Also matches the checksum, because the id may have been
+   * reused.
+   */
   public Optional<Deletion> deletion(SetMember member) {
     return sql.first(
         SELECT + " WHERE id = ? AND checksum = ? AND expires_at > ? ORDER BY number DESC LIMIT 1",
@@ -130,7 +133,7 @@ public final class DeletedRows {
         : List.of();
   }
 
-  /** Reads an index of all deleted assets. */
+  /** The size and number of all deleted assets. Scans a whole index. */
   public Total total() {
     return exist ? sum(SUM) : new Total(0, 0);
   }
@@ -175,7 +178,7 @@ public final class DeletedRows {
         && sql.first(HOLDS, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
   }
 
-  /** The quota, with the deleted assets that it would count. */
+  /** Returns the quota with the totals of the deleted assets in its scope filled in. */
   public Quota addedTo(Quota quota) {
     if (!exist) {
       return quota;
@@ -210,7 +213,7 @@ public final class DeletedRows {
     return sql.list(OF_ID, DeletedRows::fromRow, id, limit);
   }
 
-  /** The numbers of the deleted sets that were saves of a VM, the latest first. */
+  /** The deletion numbers of a VM's deleted saves, the latest first. */
   public List<Long> numbersOfSaves(String vm, int limit) {
     return sql.list(
         "SELECT number FROM former_blobs CROSS JOIN deleted_assets AS d USING (location) WHERE vm = ?"
@@ -254,7 +257,10 @@ public final class DeletedRows {
     sql.updateOne(DELETE, deletion.number());
   }
 
-  /** Forgets the deleted assets whose file now has the other bytes of a new asset. */
+  /**
+   * Drops deleted assets that can no longer be undeleted, because a new asset has different content
+   * at the same path.
+   */
   public void removeReplacedBy(Asset asset) {
     if (exist && !asset.getChecksum().isEmpty()) {
       sql.update(
@@ -264,7 +270,7 @@ public final class DeletedRows {
 
   private DeletedAsset message(Deletion deletion) {
     DeletedRecord record = deletion.record();
-    // Expired snapshots have no collection, like all that was collected below level 5.
+    // Expired saves have no collection number, nor do assets collected below format level 5.
     boolean unnumbered = record.getCollected() && record.getCollection() == 0;
     return DeletedAsset.newBuilder()
         .setExpiredSnapshot(

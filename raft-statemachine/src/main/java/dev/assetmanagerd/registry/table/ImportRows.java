@@ -2,7 +2,7 @@ package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.registry.sql.Sql;
 
-/** The record of imported items. */
+/** Records which assets and leases have been imported from a single-node daemon. */
 public final class ImportRows {
   public static final int ASSET = 1;
   public static final int LEASE = 2;

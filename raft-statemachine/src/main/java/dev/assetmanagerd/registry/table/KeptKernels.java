@@ -19,7 +19,7 @@ public final class KeptKernels {
 
   private static final int NEWEST = 2;
 
-  /** In the order in which metald gets them. */
+  /** Selects the kernels in the order in which they are listed to metald. */
   private static final String KERNELS =
       """
       SELECT a.id, a.status,
@@ -30,7 +30,7 @@ public final class KeptKernels {
 
   private KeptKernels() {}
 
-  /** Reads all kernels. */
+  /** The ids of the kernels to keep. Scans all kernels. */
   public static Set<String> ids(Sql sql) {
     Set<String> kept = new HashSet<>();
     Map<String, Integer> newerByArch = new HashMap<>();

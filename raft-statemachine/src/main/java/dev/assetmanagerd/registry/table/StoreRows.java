@@ -45,7 +45,7 @@ public final class StoreRows {
               "T",
               "CREATE TABLE former_uploads (id TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID"));
 
-  /** The condition for rows whose bytes are not on the web. */
+  /** An SQL condition that excludes assets at HTTP addresses. */
   public static final String STORED = "backend <> " + StorageBackend.STORAGE_BACKEND_HTTP_VALUE;
 
   /** All blobs that must survive a move. */
@@ -111,7 +111,7 @@ public final class StoreRows {
         limit);
   }
 
-  /** Reads all assets. */
+  /** The progress of the store move. Scans all assets. */
   public Counts counts() {
     long copied = sql.integer("SELECT count(*) FROM store_copies WHERE NOT damaged");
     return sql.first(
@@ -154,7 +154,7 @@ public final class StoreRows {
         .orElse("a backup");
   }
 
-  /** Locations of needed blobs whose bytes neither store has. */
+  /** Locations of needed blobs that are intact in neither the old nor the new store. */
   public List<String> damaged(int limit) {
     return sql.list(
         needed(
@@ -164,7 +164,7 @@ public final class StoreRows {
         limit);
   }
 
-  /** Clients may be writing these into the source. */
+  /** Counts the open direct uploads, which clients may still be writing to the old store. */
   public long directUploads() {
     return sql.integer(OPEN + "direct", clockMillis);
   }
@@ -180,7 +180,10 @@ public final class StoreRows {
         && (state().getRunning().getSkipDamaged() || damaged(1).isEmpty());
   }
 
-  /** Whether a blob may hold a guest's memory. Of one that only backups need, nobody knows. */
+  /**
+   * Whether a blob may contain guest memory. This is assumed if only backups need it, because its
+   * type is then unknown.
+   */
   public boolean mayBeSecret(String location) {
     Set<Integer> types =
         new HashSet<>(
@@ -199,7 +202,7 @@ public final class StoreRows {
     return types.isEmpty() || types.contains(AssetType.ASSET_TYPE_SNAPSHOT_FILE_VALUE);
   }
 
-  /** The stores in which a command has seen the bytes of its new assets. */
+  /** The ids of the stores that held the blobs of a command's new assets when it was proposed. */
   public static List<String> storeIds(Command command) {
     return switch (command.getKindCase()) {
       case REGISTER_ASSET -> List.of(command.getRegisterAsset().getStoreId());
@@ -214,7 +217,10 @@ public final class StoreRows {
     };
   }
 
-  /** Refuses work that began in a former store, and uploads that a move could not follow. */
+  /**
+   * Rejects commands that were prepared against a former store, and direct uploads during a store
+   * move.
+   */
   public Optional<Outcome> refusal(Command command) {
     if (command.getOpenUpload().getDirect() && state().hasRunning()) {
       return Optional.of(

@@ -35,7 +35,10 @@ final class VmCapture {
     sql.function("watch_vm", names -> touched.computeIfAbsent(names.get(0), this::summary));
   }
 
-  /** The tables appear with an upgrade, and rolling that back also drops their triggers. */
+  /**
+   * Creates the triggers if necessary. A format upgrade adds the VM tables, and rolling back its
+   * transaction drops their triggers.
+   */
   void reload(int formatLevel, long clockMillis) {
     vms = new VmRows(sql, formatLevel, clockMillis);
     if (Feature.VMS.isIn(formatLevel)) {
@@ -54,7 +57,10 @@ final class VmCapture {
             .formatted(trigger, write, name));
   }
 
-  /** A VM expires without a command or a write, when an entry moves the clock past its end. */
+  /**
+   * Reports the VMs that expire as this entry advances the clock. Expiry writes no row, so no
+   * trigger fires.
+   */
   void beginEntry(long clockMillis, int limit) {
     touched.clear();
     ofEntry.clear();

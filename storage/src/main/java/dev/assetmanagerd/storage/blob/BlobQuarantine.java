@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import java.io.IOException;
 
-/** Sets damaged blobs aside. Thread-safe; blocks for I/O. */
+/** Quarantines damaged blobs. Thread-safe; blocks for I/O. */
 public interface BlobQuarantine {
   /**
    * How many damaged copies to keep once their blob has been restored; the oldest are deleted

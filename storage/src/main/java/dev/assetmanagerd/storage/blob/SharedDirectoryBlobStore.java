@@ -212,8 +212,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       if (!StaleHandles.retrying(() -> isWhole(target, sizeBytes))) {
         publish(staged, target, sizeBytes);
       }
-      // Also if the blob existed: another node may have renamed it, but not flushed the directory
-      // yet.
+      // Sync even if the blob existed: another node may have renamed it without syncing yet.
       StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(shard));
     } finally {
       DurableFiles.discard(staged);
@@ -255,8 +254,8 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     // Deletes a symbolic link itself, not its target, which may be another blob.
     Path file = parent.get().path().resolve(ConfinedDirectory.lastName(relative));
     Path companion = file.resolveSibling(BlobCompanion.locationOf(nameOf(file)));
-    // The companion first: if this is interrupted, the blob is still there and can be deleted
-    // again.
+    // Delete the sidecar file first. After an interruption, the blob still exists and the deletion
+    // can be repeated.
     if (!Files.isDirectory(companion, LinkOption.NOFOLLOW_LINKS)) {
       StaleHandles.retrying(() -> Files.deleteIfExists(companion));
     }
@@ -321,7 +320,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       openFile(path).close();
       return Optional.of(new Found(path, lstat(path)));
     } catch (AccessDeniedException e) {
-      return found; // it exists; reading it fails with the reason
+      return found; // it exists, and a later read will report the error
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }

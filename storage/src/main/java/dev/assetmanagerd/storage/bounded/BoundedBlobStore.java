@@ -21,20 +21,19 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A store of files whose calls have a time limit, even if its file system does not answer. Then
- * they throw a {@link StoreHangsException} that says what hangs. A call that was given up may still
- * take effect when the file system answers again.
+ * Adds timeouts to a store whose file system may hang. A call that times out throws {@link
+ * StoreHangsException}, but may still take effect when the file system recovers.
  *
- * <p>Each call is one step, except for reading, listing and {@linkplain #steps() spooling}, which
- * take many. Thread-safe. A step blocks for at most twice the timeout: once to get a thread, once
- * for the work.
+ * <p>The timeout applies to each file system operation ("step"). Reading, listing and {@linkplain
+ * #steps() spooling} take many steps, and other calls one. A step blocks for at most twice the
+ * timeout: once to get a thread, once for the work. Thread-safe.
  */
 public final class BoundedBlobStore implements BlobStore {
   private final BlobStore store;
   private final BlobParts parts;
   private final BoundedSteps steps;
 
-  /** Deletions by location that were given up and have not ended. */
+  /** Deletions that have timed out but are still running, by location. */
   @GuardedBy("lateDeletions")
   private final Map<String, LateDeletion> lateDeletions = new HashMap<>();
 

@@ -46,7 +46,7 @@ public final class Extents {
 
   private static native int ioctl(int fd, NativeLong request, long[] map) throws LastErrorException;
 
-  /** Returns 0 if the file system cannot tell. */
+  /** Counts a file's extents; 0 if the file system cannot report them. */
   public static long count(Path file) {
     try (Cursor extents = new Cursor(file)) {
       return extents.query(0, 0, 0);

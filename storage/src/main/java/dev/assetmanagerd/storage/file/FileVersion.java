@@ -10,8 +10,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells whether a file is unchanged: it is if two versions are equal. This misses damage on the
- * device, and may miss writes through a mapping.
+ * File attributes that are compared to detect a modification. This misses damage on the device, and
+ * may miss writes through a memory mapping.
  *
  * @param key identifies the inode
  */

@@ -33,29 +33,33 @@ public final class SparseFiles {
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(64 << 10);
 
   /**
-   * Buffers that no copy uses now. A new one must be cleared, and is freed only by a collection.
+   * A pool of idle copy buffers. New ones must be zeroed, and only the garbage collector frees
+   * them.
    */
   private static final BlockingQueue<ByteBuffer> BUFFERS = new ArrayBlockingQueue<>(8);
 
-  /** The data of files by their version. Finding it takes two system calls for each part. */
+  /** Caches the data ranges of files, because finding each range takes two system calls. */
   private static final Map<FileVersion, List<Data>> KNOWN_DATA = new ConcurrentHashMap<>();
 
   private static final int MAX_KNOWN_FILES = 100;
   private static final int MAX_KNOWN_PARTS = 10_000;
 
-  /** A file that changed more recently could change again without getting another time. */
+  /**
+   * A file modified more recently than this is not cached, because it could change again with the
+   * same timestamp.
+   */
   private static final Duration SETTLED = Duration.ofSeconds(2);
 
   private SparseFiles() {}
 
-  /** A part of a file that may have other bytes than zeros. */
+  /** A range of a file that is not a hole. */
   public record Data(long start, long end) {
     public long bytes() {
       return end - start;
     }
   }
 
-  /** Takes bytes that belong at a position of a file. */
+  /** Receives data together with its offset in the file. */
   interface DataSink {
     void write(ByteBuffer data, long position) throws IOException;
   }
@@ -68,11 +72,11 @@ public final class SparseFiles {
     withoutZeros(bytes, position, (data, at) -> writeAll(file, data, at));
   }
 
-  /** Consumes a buffer, and passes on all of it but blocks of zeros. */
+  /** Passes a buffer's content to the sink, skipping all-zero blocks. */
   static void withoutZeros(ByteBuffer bytes, long position, DataSink sink) throws IOException {
     int end = bytes.limit();
     long origin = position - bytes.position();
-    int data = bytes.position(); // where the data begin that are not yet written
+    int data = bytes.position(); // start of the data that is not yet written
     for (int at = data; at < end; ) {
       int next =
           (int) Math.min(end, (origin + at) / BLOCK_BYTES * BLOCK_BYTES + BLOCK_BYTES - origin);
@@ -107,8 +111,8 @@ public final class SparseFiles {
   }
 
   /**
-   * Returns some zeros, which nobody may change. They are not read-only, because digests copy such
-   * buffers.
+   * Returns a shared buffer of zeros, which callers must not modify. It is not read-only, because
+   * digests would copy it.
    */
   static ByteBuffer zeros(long maxBytes) {
     return ZEROS.slice(0, (int) Math.min(maxBytes, ZEROS.capacity()));
@@ -191,7 +195,7 @@ public final class SparseFiles {
     return size;
   }
 
-  /** Compares two files, but not where both have holes. */
+  /** Compares two files, skipping the ranges where both have holes. */
   public static boolean haveSameBytes(Path first, Path second) throws IOException {
     try (FileChannel one = FileChannel.open(first);
         FileChannel other = FileChannel.open(second)) {
@@ -218,7 +222,7 @@ public final class SparseFiles {
     }
   }
 
-  /** Returns false if the file ends first. */
+  /** Fills the buffer from the file. Returns false if the file ends first. */
   private static boolean fill(FileChannel file, ByteBuffer buffer, long origin) throws IOException {
     while (buffer.hasRemaining()) {
       if (file.read(buffer, origin + buffer.position()) < 0) {
@@ -253,7 +257,10 @@ public final class SparseFiles {
     return data;
   }
 
-  /** Returns the whole file if its holes cannot be found. Use it only to skip zeros. */
+  /**
+   * Finds a file's data ranges, or returns the whole file if holes cannot be detected. Use it only
+   * to skip zeros.
+   */
   public static List<Data> findData(Path file) throws IOException {
     try {
       return findExactData(file);
@@ -263,7 +270,8 @@ public final class SparseFiles {
   }
 
   /**
-   * Throws if the holes cannot be found. Use it where a hole may mean something else than zeros.
+   * Finds a file's data ranges, or throws if holes cannot be detected. Use it for diffs, where a
+   * hole means "unchanged".
    */
   public static List<Data> findExactData(Path file) throws IOException {
     LibC libC = LibC.INSTANCE;
@@ -283,7 +291,8 @@ public final class SparseFiles {
       }
     } catch (LastErrorException e) {
       if (fd < 0) {
-        FileChannel.open(file).close(); // throws the JDK's exception for a missing file or right
+        FileChannel.open(file)
+            .close(); // throws the JDK's exception for a missing file or permission
       } else if (e.getErrorCode() == LibC.ENXIO) {
         return found;
       }

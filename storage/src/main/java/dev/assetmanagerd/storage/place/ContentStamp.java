@@ -22,13 +22,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notes on a file which content it has, so that nobody has to read it to find out. The note is an
- * extended attribute with the name of the content and the file's modification time. Once somebody
- * writes to the file, that time changes, and the note no longer counts.
+ * Labels a file with the id of its content, so that it can be recognised without reading it. The
+ * label ("stamp") is an extended attribute that includes the modification time, so any write
+ * invalidates it.
  *
- * <p>The time of a guest's file is not always reliable. Some file systems miss writes through a
- * shared mapping, all miss those to a page that is dirty already, and a power cut can lose the new
- * time but keep the new bytes. In these cases the bytes are compared.
+ * <p>The modification time of a guest's file is not always reliable. Some file systems miss writes
+ * through a shared mapping, all miss those to a page that is already dirty, and a power cut can
+ * lose the new time but keep the new bytes. In these cases the bytes are compared.
  */
 final class ContentStamp {
   private static final Logger log = LoggerFactory.getLogger(ContentStamp.class);
@@ -36,7 +36,10 @@ final class ContentStamp {
   private static final long BACK_SECONDS = 2;
   private static final long REMEMBERED_BYTES = 256 << 20;
 
-  /** Files without a stamp that had the right bytes. Comparing may take longer than a call. */
+  /**
+   * Unstamped files that were found equal to their source. A comparison may outlast the call's
+   * deadline, so the retry reuses it.
+   */
   private static final Set<List<Object>> COMPARED = ConcurrentHashMap.newKeySet();
 
   private static final int MAX_COMPARED = 1000;
@@ -57,7 +60,8 @@ final class ContentStamp {
   }
 
   /**
-   * Returns whether a file has the bytes of a source. Reads both only if it must.
+   * Returns whether a file has the same content as a source. Compares the bytes only if the stamp
+   * cannot decide.
    *
    * @param writable whether the guest can write to it
    */
@@ -112,7 +116,7 @@ final class ContentStamp {
       return;
     }
     try {
-      // A whole second of the past: any later write sets another time, however coarse the file
+      // Backdate the file, so that any later write changes its time, however coarse the file
       // system's clock is.
       long second = Files.getLastModifiedTime(file).to(TimeUnit.SECONDS) - BACK_SECONDS;
       Files.setLastModifiedTime(file, FileTime.from(second, TimeUnit.SECONDS));
@@ -122,7 +126,7 @@ final class ContentStamp {
     }
   }
 
-  /** Returns whether a regular file has this stamp, and the time that it had when it got it. */
+  /** Returns whether a regular file has this stamp and is unmodified since it was stamped. */
   static boolean isOn(Path file, String content) {
     return !content.isEmpty() && read(file).equals(content);
   }
@@ -137,7 +141,7 @@ final class ContentStamp {
       String time = text(file, "");
       return text.endsWith(time) ? text.substring(0, text.length() - time.length()) : "";
     } catch (IOException | UnsupportedOperationException e) {
-      return ""; // it has none, or it cannot be read
+      return ""; // no stamp, or an unreadable one
     }
   }
 

@@ -27,10 +27,11 @@ import java.util.PriorityQueue;
 import java.util.function.IntToLongFunction;
 
 /**
- * Some ranges of a file. A reflink has them at their own offsets. A copy has them one after the
- * other, because thousands of small extents are slow to write, to flush and to delete.
+ * A copy of selected ranges of a file. In a reflink, the ranges keep their original offsets. In a
+ * plain copy they are contiguous, because thousands of small extents are slow to write, flush and
+ * delete.
  *
- * @param sizeBytes of the file that the ranges are from
+ * @param sizeBytes the size of the original file
  */
 public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   /** A range, and its offset in the copy. */
@@ -41,7 +42,10 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return new DiffCopy(file, SparseFiles.findData(file), Files.size(file));
   }
 
-  /** Computes each part when it is asked for, because there may be very many. */
+  /**
+   * Returns the ranges with their offsets in the copy. The list is computed lazily, because it may
+   * be very long.
+   */
   public List<Part> parts() throws IOException {
     if (Files.size(path) == sizeBytes) {
       return inPlace(ranges);
@@ -78,7 +82,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return size == sizeBytes || size == Diffs.bytes(ranges);
   }
 
-  /** Whether it has every page either completely or not at all. */
+  /** Whether all ranges are aligned to page boundaries. */
   public boolean hasWholePages() {
     return ranges.stream()
         .allMatch(
@@ -88,10 +92,10 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   }
 
   /**
-   * Copies these ranges into a new file, and reads them again. Returns the CRC of the copy; empty
-   * if they have changed meanwhile.
+   * Copies these ranges into a new file, then rereads the source to detect changes. Returns the CRC
+   * of the copy; empty if the source has changed.
    *
-   * @param earlier diffs, the lowest first, that give their other ranges to the copy too
+   * @param earlier diffs to merge in beneath this one, the oldest first
    */
   public OptionalInt copyTo(Path target, List<DiffCopy> earlier) throws IOException {
     Map<Path, List<Part>> sources = new HashMap<>(Map.of(path, inPlace(ranges)));
@@ -121,7 +125,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return crc == again.finish() ? OptionalInt.of(crc) : OptionalInt.empty();
   }
 
-  /** Says where the copy has some of its bytes. */
+  /** Returns the parts of this copy that the given ranges do not cover. */
   private List<Part> partsOutside(List<Data> others) throws IOException {
     List<Part> found = new ArrayList<>();
     List<Part> parts = parts();
@@ -137,7 +141,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return found;
   }
 
-  /** The next part of one source. */
+  /** The read position in one of the diffs that are being merged. */
   private record Cursor(FileChannel source, Part part, Iterator<Part> rest) {
     static Optional<Cursor> advance(FileChannel source, Iterator<Part> parts) {
       return parts.hasNext()

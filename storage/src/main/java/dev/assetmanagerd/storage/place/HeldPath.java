@@ -32,7 +32,7 @@ final class HeldPath implements AutoCloseable {
   private static final int ENOENT = 2;
   private static final int O_PATH = 0x200000;
 
-  /** This one differs between processors. */
+  /** The value of this flag depends on the CPU architecture. */
   private static final int O_NOFOLLOW = Platform.isARM() || Platform.isPPC() ? 0x8000 : 0x20000;
 
   private static final @Nullable LibC LIB_C = load();
@@ -80,7 +80,7 @@ final class HeldPath implements AutoCloseable {
     }
   }
 
-  /** Like {@link #of}, but returns null if there is nothing. */
+  /** Like {@link #of}, but returns null if the path does not exist. */
   static @Nullable HeldPath ofAny(Path path, Path name) throws IOException {
     try {
       HeldPath held = of(path, name);
@@ -93,12 +93,12 @@ final class HeldPath implements AutoCloseable {
     }
   }
 
-  /** Holds a file or directory inside this one. */
+  /** Opens a handle to an entry of this directory. */
   HeldPath child(Path fileName) throws IOException {
     return of(path.resolve(fileName), name.resolve(fileName));
   }
 
-  /** Returns a path that is valid while this is held. */
+  /** Returns a path that is valid until this handle is closed. */
   Path path() {
     return path;
   }

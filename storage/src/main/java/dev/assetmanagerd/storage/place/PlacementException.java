@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 public final class PlacementException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  /** Why. */
+  /** The cause of a failed placement. */
   public enum Reason {
     /** A file name or path that is not allowed, or two items with one name. */
     INVALID_NAME,
@@ -50,12 +50,11 @@ public final class PlacementException extends IOException {
     this.reason = reason;
   }
 
-  /** Why. */
   public Reason reason() {
     return reason;
   }
 
-  /** The last part of the path that this is about; may be empty. */
+  /** The name of the affected file, without its directory; may be empty. */
   public String fileName() {
     return fileName;
   }

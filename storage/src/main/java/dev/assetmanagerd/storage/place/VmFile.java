@@ -32,7 +32,10 @@ import org.jspecify.annotations.Nullable;
 
 /** A file of a paused VM, as it was when {@link VmFiles} opened it. */
 public final class VmFile {
-  /** Others report holes as data, or written zeros as holes. */
+  /**
+   * The file systems that report holes exactly. Others report holes as data, or written zeros as
+   * holes.
+   */
   private static final Set<String> EXACT_HOLES = Set.of("ext4", "xfs", "btrfs");
 
   private static final int F_SETSIG = 10;
@@ -56,7 +59,7 @@ public final class VmFile {
     return inode.size();
   }
 
-  /** Differs for every other file, also for one that gets the inode of this one later. */
+  /** An id that is unique to this file, even if its inode number is reused later. */
   public String identity() throws IOException {
     return VmFiles.identity(held);
   }
@@ -65,7 +68,7 @@ public final class VmFile {
     return inode.lastModifiedTime().to(TimeUnit.NANOSECONDS);
   }
 
-  /** The parts that are no holes. */
+  /** The file's data ranges, that is, everything but its holes. */
   public List<Data> data() throws IOException {
     if (data == null) {
       data =
@@ -103,7 +106,7 @@ public final class VmFile {
     return data().stream().mapToLong(Data::bytes).sum();
   }
 
-  /** Whether a prepare has made it as a VM's own disk. */
+  /** Whether a prepare created this file as the VM's private, writable disk. */
   public boolean isOwnDisk() {
     return !Origins.of(inode).isEmpty() && isWritable();
   }
@@ -116,7 +119,7 @@ public final class VmFile {
     return inode.permissions().contains(PosixFilePermission.OWNER_WRITE);
   }
 
-  /** Reads at most so many bytes from its start. */
+  /** Reads up to {@code bytes} bytes from the start of the file. */
   public byte[] head(int bytes) throws IOException {
     try (InputStream in = Files.newInputStream(held.path())) {
       return in.readNBytes(bytes);
@@ -131,7 +134,7 @@ public final class VmFile {
     return FileStager.source(blob).isSameAs(inode) || SparseFiles.haveSameBytes(blob, held.path());
   }
 
-  /** Finds exactly the pages that nobody has written, or throws. */
+  /** Determines exactly which pages were never written. Throws if the file system cannot tell. */
   public void findExactHoles() throws IOException {
     if (exactHoles) {
       return;
@@ -187,7 +190,7 @@ public final class VmFile {
   }
 
   /**
-   * Gives a read-only file of this process's user another name. Returns false if that is not
+   * Hard-links a read-only file that this process's user owns. Returns false if that is not
    * possible.
    */
   public boolean linkTo(Path target) {
@@ -206,7 +209,7 @@ public final class VmFile {
             == 0;
   }
 
-  /** Makes its present content survive a power cut. */
+  /** Syncs the file to disk. */
   public void flush() throws IOException {
     held.flush();
   }
@@ -242,15 +245,15 @@ public final class VmFile {
     return new DiffCopy(held.path(), data(), sizeBytes());
   }
 
-  /** About the number of ranges that {@link #data} will have, without the memory for them. */
+  /** Estimates how many ranges {@link #data} will return, without allocating them. */
   public long extents() {
     return Extents.count(held.path());
   }
 
   /**
-   * Gives a VM's disk a second name, so that the VM's next run can have it. Returns false unless it
-   * already belongs to that run's user, has no other name, and is certainly neither open nor
-   * mapped: a VMM of the last run must not be able to write to it.
+   * Hard-links a VM's disk for reuse in the VM's next run. Returns false unless it already belongs
+   * to that run's user, has no other links, and is certainly neither open nor mapped: the previous
+   * VMM must not be able to write to it.
    */
   public boolean linkIfUnused(Path target, Optional<FileOwner> owner) {
     return !hasOtherLinks()
@@ -283,14 +286,17 @@ public final class VmFile {
     }
   }
 
-  /** Call it when all files of the VM are copied. */
+  /**
+   * Throws if the file has changed since it was opened. Call it after all of the VM's files are
+   * copied.
+   */
   public void requireUnchanged() throws IOException {
     if (!inode.changeTime().equals(held.inode().changeTime())) {
       throw changed();
     }
   }
 
-  /** The refusal of a file that the VM still writes to. */
+  /** The error for a file that the VM is still writing to. */
   public PlacementException changed() {
     return refused(Reason.NOT_PAUSED, "has changed while it was read; pause the VM first");
   }

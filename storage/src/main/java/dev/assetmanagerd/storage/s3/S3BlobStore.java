@@ -138,7 +138,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     return findings.conditional();
   }
 
-  /** Returns what the server lacks, for people. */
+  /** Describes the S3 features that the server lacks, for the operator. */
   List<String> lacks() {
     return findings.lacks();
   }
@@ -252,8 +252,8 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         && head.get().sizeBytes() >= BlockIndex.MIN_BLOB_BYTES) {
       indexes().delete(digest.get());
     }
-    // The companion first: if this is interrupted, the blob is still there and can be deleted
-    // again.
+    // Delete the sidecar file first. After an interruption, the blob still exists and the deletion
+    // can be repeated.
     objects.delete(keys.key(BlobCompanion.locationOf(relative)));
     objects.delete(keys.key(relative));
     return head.isPresent();

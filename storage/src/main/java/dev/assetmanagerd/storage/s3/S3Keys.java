@@ -75,7 +75,7 @@ final class S3Keys {
     return uploadKeys(uploadId) + "joined";
   }
 
-  /** Returns a new key each time. */
+  /** Returns a new, unique key for the node's private copy of a direct upload. */
   String takenKey(String uploadId) {
     return uploadKeys(uploadId) + "taken-" + UUID.randomUUID();
   }

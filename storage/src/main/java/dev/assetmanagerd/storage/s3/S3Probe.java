@@ -31,7 +31,7 @@ final class S3Probe {
 
   private static final int CONTENT_BYTES = 1000;
 
-  /** No object has this ETag, not even an empty one. */
+  /** Advice for the operator when the server rejects or corrupts the test object. */
   static final String SETTINGS =
       "try other checksums or no chunked encoding: UNKEY_ASSETMANAGERD_S3_CHECKSUMS=when_required, UNKEY_ASSETMANAGERD_S3_CHUNKED_ENCODING=false";
 
@@ -114,7 +114,7 @@ final class S3Probe {
     return found;
   }
 
-  /** How an upload in parts has succeeded. */
+  /** The settings with which a multipart upload succeeded. */
   private record Parts(S3Checksums checksums, boolean conditional) {}
 
   private Parts putInParts(S3Calls adapted, boolean ifAbsent) throws IOException {
@@ -167,7 +167,10 @@ final class S3Probe {
         "storing a probe under a condition", put(request().ifNoneMatch("*"), content));
   }
 
-  /** Any other failure of the request means that the server does not support the condition. */
+  /**
+   * Whether the server rejected a request because of its precondition. Any other failure means that
+   * it does not support the condition.
+   */
   private boolean failsItsCondition(String what, CompletableFuture<?> answer) throws IOException {
     try {
       calls.await(what, 0, answer);
