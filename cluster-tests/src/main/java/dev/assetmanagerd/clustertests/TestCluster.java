@@ -208,7 +208,7 @@ public final class TestCluster implements AutoCloseable {
     createDirectories(node.dataDirectory());
     node.start(launch.serve(node), launch.environment(node));
     if (headStarts) {
-      HeadStart.give(node);
+      StartupPriorityBoost.give(node);
     }
   }
 
@@ -314,7 +314,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Runs another command of the program with a node's environment, and waits for its end. */
-  public Ran run(Node node, String... arguments) {
+  public CommandResult run(Node node, String... arguments) {
     return run(node, Map.of(), arguments);
   }
 
@@ -323,7 +323,7 @@ public final class TestCluster implements AutoCloseable {
    *
    * @param changed the settings by name, without the product's prefix
    */
-  public Ran run(Node node, Map<String, String> changed, String... arguments) {
+  public CommandResult run(Node node, Map<String, String> changed, String... arguments) {
     Map<String, String> environment = new TreeMap<>(launch.environment(node));
     changed.forEach((name, value) -> environment.put(NodeLaunch.PREFIX + name, value));
     Path log = options.directory().resolve("run-" + System.nanoTime() + ".log");
@@ -332,7 +332,7 @@ public final class TestCluster implements AutoCloseable {
       if (!process.await(RUN_MAX)) {
         throw new ConditionTimeoutException(List.of(arguments) + " did not end within " + RUN_MAX);
       }
-      return new Ran(process.exitCode(), Files.readString(log));
+      return new CommandResult(process.exitCode(), Files.readString(log));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -440,7 +440,7 @@ public final class TestCluster implements AutoCloseable {
    */
   public String views() {
     return responsive().stream()
-        .map(node -> NodeView.of(node, statusesFrom(node, false)))
+        .map(node -> NodeDiagnostics.of(node, statusesFrom(node, false)))
         .collect(Collectors.joining());
   }
 

@@ -17,11 +17,11 @@ final class Cli {
   private Cli() {}
 
   /** Runs a command against the first of these nodes that answers. */
-  static Ran run(List<Node> nodes, String... arguments) {
+  static CommandResult run(List<Node> nodes, String... arguments) {
     return run(endpoints(nodes), arguments);
   }
 
-  static Ran run(String endpoints, String... arguments) {
+  static CommandResult run(String endpoints, String... arguments) {
     CommandLine program = new CommandLine(CommandSpec.create().name("assetmanagerd"));
     if (!CliCommands.addNamedTo(program, arguments)) {
       CliCommands.addTo(program);
@@ -31,7 +31,7 @@ final class Cli {
         .setOut(new PrintWriter(printed))
         .setErr(new PrintWriter(printed));
     int exitCode = program.execute(ObjectArrays.concat(arguments, "--endpoint=" + endpoints));
-    return new Ran(exitCode, printed.toString());
+    return new CommandResult(exitCode, printed.toString());
   }
 
   /** Returns the output of a command that must succeed, and whose arguments have no spaces. */
@@ -42,7 +42,7 @@ final class Cli {
 
   @CanIgnoreReturnValue
   static String ok(String endpoints, String line) {
-    Ran ran = run(endpoints, line.split(" ", -1));
+    CommandResult ran = run(endpoints, line.split(" ", -1));
     assertThat(ran.exitCode()).as("%s: %s", line, ran.output()).isZero();
     return ran.output().strip();
   }

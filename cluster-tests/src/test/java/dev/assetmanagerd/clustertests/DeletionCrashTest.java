@@ -25,7 +25,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The leader dies or stands still during a deletion. ReaperTest interrupts it at every step. */
+/**
+ * The leader dies or stands still during a deletion. DeletionWorkerTest interrupts it at every
+ * step.
+ */
 @Tag("slow")
 @Tag("crashes")
 @Timeout(180)

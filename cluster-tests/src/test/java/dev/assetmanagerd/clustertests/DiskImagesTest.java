@@ -85,7 +85,7 @@ final class DiskImagesTest {
                 Duration.ofMinutes(2));
       }
       Path download = work.resolve(cacheOn).resolve("download");
-      Ran ran =
+      CommandResult ran =
           cluster.run(
               node,
               "asset",

@@ -6,7 +6,7 @@ import com.linecorp.armeria.common.SessionProtocol;
 import com.linecorp.armeria.common.TlsKeyPair;
 import com.linecorp.armeria.server.Server;
 import dev.assetmanagerd.clustertests.builderd.BuilderdStandIn;
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.pkitesting.X509Bundle;
 import java.net.InetAddress;
@@ -25,7 +25,8 @@ final class EncryptedBuilderd implements AutoCloseable {
   private final LongAdder calls = new LongAdder();
   private final Server server;
 
-  EncryptedBuilderd(BuilderdStandIn builderd, X509Bundle certificate, Authority clients) {
+  EncryptedBuilderd(
+      BuilderdStandIn builderd, X509Bundle certificate, TestCertificateAuthority clients) {
     WebClient plain = WebClient.of(builderd.endpoint().replace("http:", "h1c:"));
     server =
         Server.builder()

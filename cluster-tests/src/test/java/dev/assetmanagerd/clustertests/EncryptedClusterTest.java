@@ -8,7 +8,7 @@ import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,8 +38,8 @@ final class EncryptedClusterTest {
   @RegisterExtension final Clusters clusters = new Clusters();
   @TempDir Path directory;
 
-  private final Authority old = new Authority("old");
-  private final Authority next = new Authority("next");
+  private final TestCertificateAuthority old = new TestCertificateAuthority("old");
+  private final TestCertificateAuthority next = new TestCertificateAuthority("next");
   private final TlsClient client = TlsClient.with(old.client("client"), old);
 
   @Test
@@ -87,7 +87,8 @@ final class EncryptedClusterTest {
     awaitAll(cluster, TlsClient.with(old.node("probe"), next), false);
   }
 
-  private void replaceCertificates(TestCluster cluster, TlsFiles files, Authority authority) {
+  private void replaceCertificates(
+      TestCluster cluster, TlsFiles files, TestCertificateAuthority authority) {
     Map<Node, X509Bundle> issued = new TreeMap<>((a, b) -> a.id().compareTo(b.id()));
     for (Node node : cluster.nodes()) {
       issued.put(node, authority.node(node.id()));
@@ -133,12 +134,12 @@ final class EncryptedClusterTest {
   }
 
   private void assertStrangersAreRefused(TestCluster cluster) {
-    Authority sameName = new Authority("old");
+    TestCertificateAuthority sameName = new TestCertificateAuthority("old");
     Instant now = Instant.now();
     X509Bundle selfSigned =
-        Authority.built(
+        TestCertificateAuthority.built(
             () ->
-                Authority.valid()
+                TestCertificateAuthority.valid()
                     .subject("CN=n1")
                     .setIsCertificateAuthority(true)
                     .addSanDnsName("n1.nodes.test")
@@ -186,13 +187,13 @@ final class EncryptedClusterTest {
     }
     cluster.stop(follower);
     files.trust(follower.id(), old);
-    files.issue(follower.id(), Authority.built(() -> expiredOf(old)));
-    Ran refused = cluster.run(follower, "serve");
+    files.issue(follower.id(), TestCertificateAuthority.built(() -> expiredOf(old)));
+    CommandResult refused = cluster.run(follower, "serve");
     assertThat(refused.exitCode()).isEqualTo(1);
     assertThat(refused.output()).contains("UNKEY_ASSETMANAGERD_TLS_CERT_FILE").contains("expired");
   }
 
-  private static X509Bundle expiredOf(Authority authority) {
+  private static X509Bundle expiredOf(TestCertificateAuthority authority) {
     return authority.issue(
         certificate -> certificate.subject("CN=late").notAfter(Instant.now().minusSeconds(60)));
   }

@@ -53,7 +53,7 @@ final class FoundingTest {
 
     cluster.start(nodes.get(2));
     cluster.awaitReady();
-    Ran rebuild = cluster.run(wiped, "node", "rebuild");
+    CommandResult rebuild = cluster.run(wiped, "node", "rebuild");
     assertThat(rebuild.exitCode()).as(rebuild.output()).isZero();
     cluster.start(wiped);
     cluster.awaitReady();

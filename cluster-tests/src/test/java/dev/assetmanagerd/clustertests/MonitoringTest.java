@@ -6,7 +6,7 @@ import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -70,7 +70,7 @@ final class MonitoringTest {
         .removeAll(Set.of("assetmanager_vms_pending", "assetmanager_vm_pending_age_seconds"));
 
     // Certificates, a cache and snapshots are needed for some metrics.
-    Authority authority = new Authority("one");
+    TestCertificateAuthority authority = new TestCertificateAuthority("one");
     // Nodes export a client's expiry only if its certificate is long-lived.
     Instant expiry = Instant.now().plus(Duration.ofDays(90));
     var certificate =

@@ -42,7 +42,8 @@ final class RebuildTest {
 
     String membersOfLongAgo =
         victim.peerEntry() + ",gone1=127.0.0.1:1/127.0.0.1:2,gone2=127.0.0.1:3/127.0.0.1:4";
-    Ran rebuild = cluster.run(victim, Map.of("CLUSTER_PEERS", membersOfLongAgo), "node", "rebuild");
+    CommandResult rebuild =
+        cluster.run(victim, Map.of("CLUSTER_PEERS", membersOfLongAgo), "node", "rebuild");
     assertThat(rebuild.exitCode()).as(rebuild.output()).isZero();
     assertThat(membership.roles()).doesNotContain(victim.id() + " voter");
 
@@ -96,7 +97,7 @@ final class RebuildTest {
     files.delete(files.raft());
     cluster.pause(leader);
 
-    CompletableFuture<Ran> rebuild =
+    CompletableFuture<CommandResult> rebuild =
         CompletableFuture.supplyAsync(() -> cluster.run(victim, "node", "rebuild"));
     // Longer than it takes to ask both of the others once.
     await("the rebuild goes on asking")
@@ -105,7 +106,7 @@ final class RebuildTest {
         .until(() -> !rebuild.isDone());
     cluster.resume(leader);
 
-    Ran ran = rebuild.get(90, TimeUnit.SECONDS);
+    CommandResult ran = rebuild.get(90, TimeUnit.SECONDS);
     assertThat(ran.exitCode()).as(ran.output()).isZero();
     cluster.start(victim);
     await(victim + " votes again")
@@ -116,7 +117,7 @@ final class RebuildTest {
                     && victim.isReady());
   }
 
-  private static void assertRefused(Ran rebuild, String... reason) {
+  private static void assertRefused(CommandResult rebuild, String... reason) {
     assertThat(rebuild.exitCode()).as(rebuild.output()).isEqualTo(1);
     assertThat(rebuild.output()).contains(reason);
   }

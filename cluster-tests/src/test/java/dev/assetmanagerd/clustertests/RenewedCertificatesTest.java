@@ -11,7 +11,7 @@ import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.clustertests.client.WaitingQueries;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.netty.pkitesting.X509Bundle;
 import java.net.URI;
 import java.nio.file.Files;
@@ -55,7 +55,7 @@ final class RenewedCertificatesTest {
   @RegisterExtension final Clusters clusters = new Clusters();
   @TempDir Path directory;
 
-  private final Authority authority = new Authority("cluster.test");
+  private final TestCertificateAuthority authority = new TestCertificateAuthority("cluster.test");
   private final ScheduledExecutorService renewing = Executors.newSingleThreadScheduledExecutor();
 
   @AfterEach

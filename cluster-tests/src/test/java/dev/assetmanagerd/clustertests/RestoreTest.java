@@ -60,7 +60,8 @@ final class RestoreTest {
     String deleted = idAt(client, blobOfDeleted);
     List<Lease> leases = acquire(first, assets);
 
-    Ran created = cluster.run(first, "backup", "create", "--endpoint=" + first.apiAddress());
+    CommandResult created =
+        cluster.run(first, "backup", "create", "--endpoint=" + first.apiAddress());
     assertThat(created.exitCode()).as(created.output()).isZero();
     Path backup = onlyFile(cluster.blobDirectory().resolveSibling("backups"));
 
@@ -129,20 +130,21 @@ final class RestoreTest {
     byte[] bytes = Files.readAllBytes(backup);
     Path truncated = backup.resolveSibling("truncated.tar.gz");
     Files.write(truncated, Arrays.copyOf(bytes, bytes.length / 2));
-    Ran cut = cluster.run(first, "backup", "restore", truncated.toString());
+    CommandResult cut = cluster.run(first, "backup", "restore", truncated.toString());
     assertThat(cut.exitCode()).as(cut.output()).isEqualTo(INTEGRITY);
     assertThat(cut.output())
         .contains("the backup is truncated: it ends after " + bytes.length / 2 + " bytes");
     Files.delete(truncated);
     Node old = cluster.nodes().get(2);
-    Ran full = cluster.run(old, "backup", "restore", backup.toString());
+    CommandResult full = cluster.run(old, "backup", "restore", backup.toString());
     assertThat(full.exitCode()).as(full.output()).isEqualTo(FAILED);
     assertThat(full.output()).contains("is not empty");
   }
 
   /** Returns the state hash of the restored registry. */
   private static String restore(TestCluster cluster, Node node, Path backup) {
-    Ran restored = cluster.run(node, "backup", "restore", "--check-blobs", "file://" + backup);
+    CommandResult restored =
+        cluster.run(node, "backup", "restore", "--check-blobs", "file://" + backup);
     assertThat(restored.exitCode()).as(restored.output()).isZero();
     Matcher hash = STATE_HASH.matcher(restored.output());
     assertThat(hash.find()).as(restored.output()).isTrue();

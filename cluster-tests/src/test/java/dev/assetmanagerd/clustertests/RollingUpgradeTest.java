@@ -167,7 +167,7 @@ final class RollingUpgradeTest {
         .untilAsserted(() -> Cli.ok(nodes, "cluster transfer --to " + next.id()));
   }
 
-  private static void assertRefused(Ran ran, String reason) {
+  private static void assertRefused(CommandResult ran, String reason) {
     assertThat(ran.output()).contains(reason);
     assertThat(ran.exitCode()).isEqualTo(CONFLICT);
   }

@@ -57,7 +57,7 @@ final class ScrubTest {
           .as("at %s", node)
           .isEqualTo(content.sha256());
     }
-    assertThat(Files.readString(holder.logFile())).contains("it is set aside");
+    assertThat(Files.readString(holder.logFile())).contains("it is quarantined");
     cluster.assertReplicasEqual();
   }
 

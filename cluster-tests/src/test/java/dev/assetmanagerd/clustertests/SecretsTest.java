@@ -9,8 +9,8 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
-import dev.assetmanagerd.s3server.Authority;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.Metadata;
@@ -54,7 +54,7 @@ final class SecretsTest {
   @TempDir Path directory;
   @AutoClose final TraceReceiver collector = new TraceReceiver();
 
-  private final Authority authority = new Authority("authority");
+  private final TestCertificateAuthority authority = new TestCertificateAuthority("authority");
   private final TlsClient client = TlsClient.with(authority.client("client"), authority);
 
   @Test

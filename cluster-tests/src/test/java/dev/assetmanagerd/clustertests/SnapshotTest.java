@@ -40,7 +40,7 @@ final class SnapshotTest {
 
       cluster.kill(victim);
       cluster.wipe(victim);
-      Ran rebuild = cluster.run(victim, "node", "rebuild");
+      CommandResult rebuild = cluster.run(victim, "node", "rebuild");
       assertThat(rebuild.exitCode()).as(rebuild.output()).isZero();
       cluster.start(victim);
       killOnce(cluster, victim, new NodeFiles(victim)::receivesSnapshot);

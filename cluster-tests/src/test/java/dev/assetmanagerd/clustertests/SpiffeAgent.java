@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import dev.assetmanagerd.s3server.WorkloadApiServer;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
@@ -17,7 +17,7 @@ final class SpiffeAgent implements Encryption, AutoCloseable {
   private static final String NODES = "spiffe://cluster.test/assetmanagerd";
   private static final String OPERATOR = "spiffe://cluster.test/operator/test";
 
-  private final Authority authority;
+  private final TestCertificateAuthority authority;
   private final Duration life;
   private final TlsClient client;
   private final SslContext grpc;
@@ -27,7 +27,8 @@ final class SpiffeAgent implements Encryption, AutoCloseable {
    * @param directory directory of the socket; its path must be short
    * @param life lifetime of each certificate
    */
-  SpiffeAgent(Path directory, Authority authority, Duration life) throws IOException {
+  SpiffeAgent(Path directory, TestCertificateAuthority authority, Duration life)
+      throws IOException {
 
     this.authority = authority;
     this.life = life;

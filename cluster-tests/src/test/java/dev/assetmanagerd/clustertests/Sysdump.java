@@ -2,7 +2,7 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,7 +23,8 @@ final class Sysdump {
    * @param directory directory for the archive and the operator's certificate
    * @return contents of the archive's files, by name
    */
-  static Map<String, String> of(TestCluster cluster, Node node, Authority authority, Path directory)
+  static Map<String, String> of(
+      TestCluster cluster, Node node, TestCertificateAuthority authority, Path directory)
       throws IOException {
     TlsFiles files =
         new TlsFiles(directory, authority, TlsClient.with(authority.client("client"), authority));
@@ -31,7 +32,7 @@ final class Sysdump {
     files.trust("operator", authority);
     Path own = directory.resolve("operator");
     Path archive = directory.resolve("sysdump.tgz");
-    Ran ran =
+    CommandResult ran =
         cluster.run(
             node,
             "cluster",

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.util.AdvancedTlsX509KeyManager;
 import io.grpc.util.AdvancedTlsX509TrustManager;
@@ -51,12 +51,12 @@ final class TlsClient {
   }
 
   /** Creates a client that trusts these authorities. */
-  static TlsClient with(X509Bundle certificate, Authority... authorities) {
+  static TlsClient with(X509Bundle certificate, TestCertificateAuthority... authorities) {
     return with(certificate, BY_HOST, authorities);
   }
 
   /** Creates a client that also accepts certificates without the server's host name. */
-  static TlsClient ofAnyHost(X509Bundle certificate, Authority... authorities) {
+  static TlsClient ofAnyHost(X509Bundle certificate, TestCertificateAuthority... authorities) {
     return with(
         certificate,
         AdvancedTlsX509TrustManager.Verification.CERTIFICATE_ONLY_VERIFICATION,
@@ -66,14 +66,14 @@ final class TlsClient {
   private static TlsClient with(
       X509Bundle certificate,
       AdvancedTlsX509TrustManager.Verification verification,
-      Authority... authorities) {
+      TestCertificateAuthority... authorities) {
     TlsClient client = new TlsClient(true, verification);
     client.trust(authorities);
     client.show(certificate);
     return client;
   }
 
-  static TlsClient withoutCertificate(Authority... authorities) {
+  static TlsClient withoutCertificate(TestCertificateAuthority... authorities) {
     TlsClient client = new TlsClient(false, BY_HOST);
     client.trust(authorities);
     return client;
@@ -84,10 +84,12 @@ final class TlsClient {
         certificate.getCertificatePath(), certificate.getKeyPair().getPrivate());
   }
 
-  void trust(Authority... authorities) {
+  void trust(TestCertificateAuthority... authorities) {
     try {
       trusted.updateTrustCredentials(
-          Arrays.stream(authorities).map(Authority::certificate).toArray(X509Certificate[]::new));
+          Arrays.stream(authorities)
+              .map(TestCertificateAuthority::certificate)
+              .toArray(X509Certificate[]::new));
     } catch (IOException | GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.X509Bundle;
@@ -20,14 +20,14 @@ final class TlsFiles implements Encryption {
   private final Path directory;
   private final TlsClient client;
   private final SslContext grpc;
-  private final Authority first;
+  private final TestCertificateAuthority first;
 
   /**
    * @param directory parent of the nodes' directories
    * @param first issuer of the nodes' first certificates
    * @param client identity of the test's clients
    */
-  TlsFiles(Path directory, Authority first, TlsClient client) {
+  TlsFiles(Path directory, TestCertificateAuthority first, TlsClient client) {
     this.directory = directory;
     this.first = first;
     this.client = client;
@@ -41,17 +41,20 @@ final class TlsFiles implements Encryption {
   }
 
   /** Replaces the trusted authorities. */
-  void trust(String nodeId, Authority... authorities) {
+  void trust(String nodeId, TestCertificateAuthority... authorities) {
     write(
         nodeId,
         "ca.pem",
-        Arrays.stream(authorities).map(Authority::pem).collect(Collectors.joining()));
+        Arrays.stream(authorities)
+            .map(TestCertificateAuthority::pem)
+            .collect(Collectors.joining()));
   }
 
   /** Replaces one file atomically. */
   void write(String nodeId, String name, String content) {
     try {
-      Authority.replace(Files.createDirectories(directory.resolve(nodeId)).resolve(name), content);
+      TestCertificateAuthority.replace(
+          Files.createDirectories(directory.resolve(nodeId)).resolve(name), content);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -185,7 +185,7 @@ final class TraceTest {
   void operatorCanChangeALogLevelTemporarily() throws IOException {
     Node node = cluster.follower();
 
-    Ran changed =
+    CommandResult changed =
         cluster.run(
             node,
             "cluster",

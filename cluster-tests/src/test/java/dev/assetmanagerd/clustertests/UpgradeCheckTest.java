@@ -38,23 +38,23 @@ final class UpgradeCheckTest {
     assertRefused(check(cluster, "--without=" + next.id(), "--wait=2s"), "1 of 3 voters");
     assertThat(check(cluster, "--without=" + stopped.id(), "--wait=60s").exitCode()).isZero();
 
-    CompletableFuture<Ran> gate =
+    CompletableFuture<CommandResult> gate =
         CompletableFuture.supplyAsync(
             () -> check(cluster, "--without=" + next.id(), "--wait=100s", "-o", "json"));
     cluster.start(stopped);
-    Ran opened = gate.join();
+    CommandResult opened = gate.join();
     assertThat(opened.exitCode()).as(opened.output()).isZero();
     assertThat(opened.output()).contains("\"ok\": true", "\"leader\": \"");
     assertThat(stopped.isReady()).isTrue();
   }
 
-  private static void assertRefused(Ran ran, String reason) {
+  private static void assertRefused(CommandResult ran, String reason) {
     assertThat(ran.exitCode()).as(ran.output()).isEqualTo(CONFLICT);
     assertThat(ran.output()).contains("problem", reason);
   }
 
   /** Runs the command in this process, because the test calls it often. */
-  private static Ran check(TestCluster cluster, String... options) {
+  private static CommandResult check(TestCluster cluster, String... options) {
     return Cli.run(
         cluster.nodes(),
         ObjectArrays.concat(new String[] {"cluster", "upgrade-check"}, options, String.class));

@@ -374,7 +374,7 @@ final class UpgradedVms implements AutoCloseable {
     }
 
     void refuses(String line, String advice) {
-      Ran ran = Cli.run("127.0.0.1:" + port, line.split(" ", -1));
+      CommandResult ran = Cli.run("127.0.0.1:" + port, line.split(" ", -1));
       assertThat(ran.output()).as(line).contains(advice);
       assertThat(ran.exitCode()).as(line).isNotZero();
     }

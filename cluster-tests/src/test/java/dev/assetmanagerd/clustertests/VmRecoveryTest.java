@@ -183,7 +183,7 @@ final class VmRecoveryTest {
             .toList();
     Path backup = cluster.blobDirectory().resolveSibling("backup.tar.gz");
     awaitChanges(20, workers);
-    Ran made =
+    CommandResult made =
         cluster.run(
             cluster.leader(),
             "backup",
@@ -255,7 +255,8 @@ final class VmRecoveryTest {
     awaitContact(host);
     for (var vm : possible.entrySet()) {
       Path directory = newDirectory();
-      Ran prepared = Cli.run(host, "vm", "prepare", vm.getKey(), "--target", directory.toString());
+      CommandResult prepared =
+          Cli.run(host, "vm", "prepare", vm.getKey(), "--target", directory.toString());
       String found =
           prepared.exitCode() == 0
               ? contentOf(directory)

@@ -23,16 +23,20 @@ final class ClusterClock {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterClock.class);
 
   private final RaftView raft;
-  private final LiveRegistry registry;
-  private final LeaderLog log;
-  private final Stamper stamper;
+  private final ReplaceableRegistry registry;
+  private final LeaderLogWriter log;
+  private final LogEntryFactory entryFactory;
   private final AtomicBoolean inFlight = new AtomicBoolean();
 
-  ClusterClock(RaftView raft, LiveRegistry registry, LeaderLog log, Stamper stamper) {
+  ClusterClock(
+      RaftView raft,
+      ReplaceableRegistry registry,
+      LeaderLogWriter log,
+      LogEntryFactory entryFactory) {
     this.raft = raft;
     this.registry = registry;
     this.log = log;
-    this.stamper = stamper;
+    this.entryFactory = entryFactory;
   }
 
   private static boolean isDue(RegistryView view, long quietMillis) {
@@ -40,7 +44,7 @@ final class ClusterClock {
   }
 
   void tick() {
-    long quietMillis = stamper.millisSinceLast(raft.term());
+    long quietMillis = entryFactory.millisSinceLast(raft.term());
     if (!raft.leadingReady() || quietMillis < TICK_MILLIS || !inFlight.compareAndSet(false, true)) {
       return;
     }

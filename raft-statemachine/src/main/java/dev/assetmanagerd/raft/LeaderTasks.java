@@ -10,19 +10,19 @@ final class LeaderTasks {
 
   private final ClusterClock clock;
   private final LeaseExpiry expiry;
-  private final MemberWatch members;
+  private final MemberActivityRecorder members;
 
   LeaderTasks(
       RaftView raft,
-      LiveRegistry registry,
-      LeaderLog log,
-      Stamper stamper,
+      ReplaceableRegistry registry,
+      LeaderLogWriter log,
+      LogEntryFactory entryFactory,
       LeadershipEvidence evidence,
       String lineage) {
-    clock = new ClusterClock(raft, registry, log, stamper);
+    clock = new ClusterClock(raft, registry, log, entryFactory);
     expiry = new LeaseExpiry(raft::leadingReady, registry::read, log::append);
     members =
-        new MemberWatch(
+        new MemberActivityRecorder(
             lineage,
             raft::leadingReady,
             () -> evidence.heard(raft.members(), raft.selfId()),

@@ -21,7 +21,7 @@ final class PendingCommand {
   private final int bytes;
   private final Deadline deadline;
   private final boolean hereOnly;
-  private final CompletableFuture<Committed> future = new CompletableFuture<>();
+  private final CompletableFuture<CommittedOutcome> future = new CompletableFuture<>();
   private final AtomicReference<State> state = new AtomicReference<>(State.WAITING);
 
   /**
@@ -50,7 +50,7 @@ final class PendingCommand {
     return hereOnly;
   }
 
-  CompletableFuture<Committed> future() {
+  CompletableFuture<CommittedOutcome> future() {
     return future;
   }
 
@@ -85,7 +85,7 @@ final class PendingCommand {
     var unused = future.whenComplete((done, thrown) -> timer.cancel(false));
   }
 
-  void complete(Committed committed) {
+  void complete(CommittedOutcome committed) {
     future.complete(committed);
   }
 
@@ -94,7 +94,7 @@ final class PendingCommand {
   }
 
   /** Returns the exception with which a command's future failed. */
-  static RuntimeException failureOf(CompletableFuture<Committed> failed) {
+  static RuntimeException failureOf(CompletableFuture<CommittedOutcome> failed) {
     try {
       var unexpected = failed.join();
       throw new IllegalStateException("has not failed: " + unexpected);

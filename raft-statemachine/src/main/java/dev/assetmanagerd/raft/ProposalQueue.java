@@ -63,11 +63,11 @@ final class ProposalQueue {
   private record Flight(@Nullable String leader, long sentNanos) {}
 
   private final RaftView raft;
-  private final LeaderLog log;
+  private final LeaderLogWriter log;
   private final PeerLink link;
   private final Timers timers;
   private final Executor executor;
-  private final Shedding shedding;
+  private final LoadShedder shedding;
 
   private final ArrayDeque<PendingCommand> waiting = new ArrayDeque<>();
   private final IdentityHashMap<List<PendingCommand>, Flight> sent = new IdentityHashMap<>();
@@ -86,11 +86,11 @@ final class ProposalQueue {
    */
   ProposalQueue(
       RaftView raft,
-      LeaderLog log,
+      LeaderLogWriter log,
       PeerLink link,
       Timers timers,
       Executor executor,
-      Shedding shedding) {
+      LoadShedder shedding) {
     this.executor = executor;
     this.shedding = shedding;
     this.raft = raft;
@@ -102,12 +102,12 @@ final class ProposalQueue {
   /**
    * Queues a command for the leader. The future may fail with {@link ClusterUnavailableException}.
    */
-  CompletableFuture<Committed> propose(Command command, Deadline deadline) {
+  CompletableFuture<CommittedOutcome> propose(Command command, Deadline deadline) {
     ClusterUnavailableException refusal = shedding.refusal(command, deadline);
     if (refusal != null) {
       return CompletableFuture.failedFuture(refusal);
     }
-    CompletableFuture<Committed> outcome = propose(List.of(command), deadline, false).get(0);
+    CompletableFuture<CommittedOutcome> outcome = propose(List.of(command), deadline, false).get(0);
     shedding.watch(outcome);
     return outcome;
   }
@@ -117,7 +117,7 @@ final class ProposalQueue {
    * node is not the leader and nothing was proposed.
    */
   CompletableFuture<ProposeResponse> proposeHere(List<Command> commands, Deadline deadline) {
-    List<CompletableFuture<Committed>> results = propose(commands, deadline, true);
+    List<CompletableFuture<CommittedOutcome>> results = propose(commands, deadline, true);
     return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
         .handle((done, failure) -> ProposalResults.combine(results, failure != null));
   }
@@ -187,7 +187,7 @@ final class ProposalQueue {
     left.forEach(pending -> pending.fail(stopping()));
   }
 
-  private List<CompletableFuture<Committed>> propose(
+  private List<CompletableFuture<CommittedOutcome>> propose(
       List<Command> commands, Deadline deadline, boolean hereOnly) {
     List<PendingCommand> added = new ArrayList<>(commands.size());
     for (Command command : commands) {
@@ -200,7 +200,7 @@ final class ProposalQueue {
       } else if (pending.bytes() <= COMMAND_BYTES_MAX) {
         pending.expireWith(timers, () -> tooLate(pending));
       } else {
-        pending.complete(new Committed(ProposalResults.tooLarge(pending), 0));
+        pending.complete(new CommittedOutcome(ProposalResults.tooLarge(pending), 0));
       }
     }
     pump();

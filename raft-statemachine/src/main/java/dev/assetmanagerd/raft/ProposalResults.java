@@ -34,7 +34,7 @@ final class ProposalResults {
       return;
     }
     for (int i = 0; i < batch.size(); i++) {
-      batch.get(i).complete(new Committed(response.getOutcomes(i), response.getIndex()));
+      batch.get(i).complete(new CommittedOutcome(response.getOutcomes(i), response.getIndex()));
     }
   }
 
@@ -64,11 +64,12 @@ final class ProposalResults {
    * Combines the outcomes of all commands into one response. If one outcome is unknown, or only
    * some commands were applied, it fails with an unknown outcome.
    */
-  static ProposeResponse combine(List<CompletableFuture<Committed>> results, boolean failed) {
+  static ProposeResponse combine(
+      List<CompletableFuture<CommittedOutcome>> results, boolean failed) {
     if (!failed) {
       var response = ProposeResponse.newBuilder();
-      for (CompletableFuture<Committed> result : results) {
-        Committed committed = result.join();
+      for (CompletableFuture<CommittedOutcome> result : results) {
+        CommittedOutcome committed = result.join();
         response.addOutcomes(committed.outcome());
         response.setIndex(Math.max(response.getIndex(), committed.index()));
       }
@@ -77,10 +78,11 @@ final class ProposalResults {
     throw combinedFailure(results);
   }
 
-  private static RuntimeException combinedFailure(List<CompletableFuture<Committed>> results) {
+  private static RuntimeException combinedFailure(
+      List<CompletableFuture<CommittedOutcome>> results) {
     RuntimeException first = null;
     boolean anyApplied = false;
-    for (CompletableFuture<Committed> result : results) {
+    for (CompletableFuture<CommittedOutcome> result : results) {
       if (!result.isCompletedExceptionally()) {
         anyApplied = true;
         continue;

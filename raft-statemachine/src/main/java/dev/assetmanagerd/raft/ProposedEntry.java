@@ -2,7 +2,7 @@ package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.raft.EntryListener.EntryTimes;
+import dev.assetmanagerd.raft.AppliedEntryListener.EntryTimes;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.apache.ratis.protocol.Message;

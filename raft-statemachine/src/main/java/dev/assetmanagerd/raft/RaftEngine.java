@@ -6,8 +6,8 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.raft.data.DataDirectory;
+import dev.assetmanagerd.raft.data.RaftSnapshotFiles;
 import dev.assetmanagerd.raft.data.RemovedException;
-import dev.assetmanagerd.raft.data.SnapshotFiles;
 import dev.assetmanagerd.raft.ratis.ConnectionWatchdog;
 import dev.assetmanagerd.raft.ratis.DurableVotes;
 import dev.assetmanagerd.raft.ratis.EarlyElection;
@@ -51,24 +51,24 @@ final class RaftEngine {
   final Timers timers = new Timers("raft-timers");
   final ExecutorService callbacks = callbackThreads();
   final AppliedIndex applied = new AppliedIndex(callbacks, -1);
-  final LiveRegistry registry;
+  final ReplaceableRegistry registry;
   final ReplicaHashes replicaHashes;
   final ApplyThread applyThread;
   final RaftView raft;
-  final SnapshotFiles snapshotFiles;
-  final LeaderReads leaderReads;
+  final RaftSnapshotFiles snapshotFiles;
+  final LeaderReadIndex leaderReads;
   final ReadBarrier barrier;
   final ProposalQueue proposals;
-  final Shedding shedding;
-  final Freshness freshness;
-  final Snapshotter snapshotter;
-  final Handover handover;
+  final LoadShedder shedding;
+  final ReplicaStaleness freshness;
+  final RaftSnapshotter snapshotter;
+  final LeadershipHandover handover;
   final DataDirectory directory;
   final String lineage;
   final SortedMap<String, String> founders;
 
   /** Whether this process created the data directory for a new cluster. */
-  final boolean founding;
+  final boolean bootstrap;
 
   final Membership membership;
   final ClockSkew clockSkew;
@@ -76,17 +76,17 @@ final class RaftEngine {
   /** Counts the elections that this node has learned of. */
   final AtomicLong leaderChanges = new AtomicLong();
 
-  final LeaderLog log;
+  final LeaderLogWriter log;
 
   private final EarlyElection early = new EarlyElection();
   private final Timers electionTimer = new Timers("raft-early-election");
   private final RaftServer server;
-  private final Leadership leadership;
+  private final LeadershipNotifier leadership;
   private final LeaderTasks leaderTasks;
   private final ConnectionWatchdog watchdog;
   private final DurableVotes votes;
   private final KnownMembers known;
-  private final Departure departure;
+  private final NodeRemovalDetector removalDetector;
   private final String clusterId;
 
   /** Receives query durations. The apply thread has its own reference for writes. */
@@ -103,14 +103,14 @@ final class RaftEngine {
       LeadershipListener listener,
       LeaderLeaseClock clock)
       throws IOException {
-    founding = directory.isFresh() && !directory.joined();
+    bootstrap = directory.isFresh() && !directory.joined();
     lineage = directory.lineage();
     founders = directory.founders();
     this.directory = directory;
     this.clusterId = options.clusterId();
-    long leaseNanos = LeaderReads.leaseNanos(options.electionTimeoutMin());
+    long leaseNanos = LeaderReadIndex.leaseNanos(options.electionTimeoutMin());
     var evidence = new LeadershipEvidence(leaseNanos, clock, this::onEvidence);
-    registry = new LiveRegistry(directory.database());
+    registry = new ReplaceableRegistry(directory.database());
     votes = new DurableVotes(directory::syncVotes, this::fail);
     replicaHashes = new ReplicaHashes(registry::snapshot, this::fail);
     applyThread = new ApplyThread(applied, replicaHashes, this::fail);
@@ -133,34 +133,35 @@ final class RaftEngine {
       RaftServer.Division division = server.getDivision(groupId);
       raft = new RaftView(division);
       leaderReads =
-          new LeaderReads(
+          new LeaderReadIndex(
               raft, evidence, callbacks, leaseNanos, options.electionTimeoutMax().toNanos());
       barrier =
           new ReadBarrier(
               raft, leaderReads, link, timers, callbacks, options.electionTimeoutMin().toMillis());
-      var stamper =
-          new Stamper(System::currentTimeMillis, System::nanoTime, new Ulids(new SecureRandom()));
+      var entryFactory =
+          new LogEntryFactory(
+              System::currentTimeMillis, System::nanoTime, new Ulids(new SecureRandom()));
       log =
-          new LeaderLog(
+          new LeaderLogWriter(
               division,
-              stamper,
-              new Admission(applyThread::formatLevel, applied),
+              entryFactory,
+              new CommandAdmission(applyThread::formatLevel, applied),
               callbacks,
               evidence,
               timers);
-      shedding = new Shedding(options.writeWaitMax(), System::nanoTime);
+      shedding = new LoadShedder(options.writeWaitMax(), System::nanoTime);
       proposals = new ProposalQueue(raft, log, link, timers, callbacks, shedding);
-      leadership = new Leadership(raft, applied, listener);
-      leaderTasks = new LeaderTasks(raft, registry, log, stamper, evidence, lineage);
-      freshness = new Freshness(raft, leaderReads, applied, clock);
+      leadership = new LeadershipNotifier(raft, applied, listener);
+      leaderTasks = new LeaderTasks(raft, registry, log, entryFactory, evidence, lineage);
+      freshness = new ReplicaStaleness(raft, leaderReads, applied, clock);
       clockSkew =
           new ClockSkew(
               raft::leading, applied::get, freshness::staleness, System::currentTimeMillis);
       handover =
-          new Handover(
+          new LeadershipHandover(
               server, division, leaderReads, proposals, timers, options.electionTimeoutMax());
       snapshotter =
-          new Snapshotter(
+          new RaftSnapshotter(
               server, groupId, raft, registry, snapshotFiles, applied, options.snapshotThreshold());
       membership =
           new Membership(
@@ -178,8 +179,8 @@ final class RaftEngine {
               division,
               () -> raft.silent(options.electionTimeoutMin().toMillis()),
               known::raftAddresses);
-      departure =
-          new Departure(
+      removalDetector =
+          new NodeRemovalDetector(
               raft,
               link,
               new ClusterName(options.clusterId(), lineage),
@@ -225,7 +226,7 @@ final class RaftEngine {
             options.clusterId(),
             options.nodeId(),
             options.joining(),
-            options.founding());
+            options.bootstrap());
     directory.prepare(options.peers().stream().map(PeerSpec::id).collect(toSet()));
     if (!alone(options, directory)) {
       outliveLease(options.electionTimeoutMin());
@@ -261,7 +262,7 @@ final class RaftEngine {
     timers.every(OBSERVE_MILLIS, freshness::observe);
     timers.every(WATCH_MILLIS, clockSkew::poll);
     timers.every(OBSERVE_MILLIS, known::refresh);
-    timers.every(WATCH_MILLIS, whileTakingPart(departure::poll));
+    timers.every(WATCH_MILLIS, whileTakingPart(removalDetector::poll));
     every(watchdog::poll, CONNECTIONS_MILLIS);
     leaderTasks.schedule(this::every);
     timers.every(SNAPSHOT_CHECK_MILLIS, whileTakingPart(snapshotter::takeIfDue));
@@ -293,7 +294,7 @@ final class RaftEngine {
     if (!stopping && !(takesPart && whole.isRunning()) && !terminated.isDone() && !ended) {
       ended = true;
       var unused =
-          departure
+          removalDetector
               .ask()
               .thenAccept(
                   removed ->

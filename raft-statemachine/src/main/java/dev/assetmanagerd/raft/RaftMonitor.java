@@ -81,8 +81,8 @@ public final class RaftMonitor {
    *
    * @throws IOException if they cannot be read
    */
-  public RaftFiles files() throws IOException {
-    return RaftFiles.measure(
+  public RaftFileSizes files() throws IOException {
+    return RaftFileSizes.measure(
         engine.raft.logDirectory(), engine.registry.file(), engine.snapshotFiles);
   }
 

@@ -7,8 +7,8 @@ import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.node.v1.WriteCounters;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.raft.data.DataDirectory;
-import dev.assetmanagerd.raft.data.Founding;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
@@ -84,14 +84,14 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<Committed> propose(Command command, Deadline deadline) {
+  public CompletableFuture<CommittedOutcome> propose(Command command, Deadline deadline) {
     // The cluster may already have a higher format level than this node has applied.
     return FormatLevels.losesMeaning(command, formatLevel())
         ? awaitLinearizable(deadline).thenCompose(caughtUp -> proposeFitted(command, deadline))
         : proposeFitted(command, deadline);
   }
 
-  private CompletableFuture<Committed> proposeFitted(Command command, Deadline deadline) {
+  private CompletableFuture<CommittedOutcome> proposeFitted(Command command, Deadline deadline) {
     return engine.proposals.propose(FormatLevels.fitted(command, formatLevel()), deadline);
   }
 
@@ -125,7 +125,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /** Sets the listener for entries that this node proposes as the leader. */
-  public void listen(EntryListener listener) {
+  public void listen(AppliedEntryListener listener) {
     engine.log.listen(listener);
   }
 
@@ -213,7 +213,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
 
   /**
    * The initial members of the cluster, with the ids of their data directories, if this node is one
-   * of them; otherwise empty. See {@link Founding}.
+   * of them; otherwise empty. See {@link BootstrapMembers}.
    */
   public SortedMap<String, String> founders() {
     return engine.founders;
@@ -244,8 +244,8 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    * the first format level. Versions that knew only that level recorded no initial members, so
    * their clusters do not count as new.
    */
-  public boolean isFounding() {
-    return engine.founding || (!founders().isEmpty() && formatLevel() == FormatLevels.BASE);
+  public boolean isBootstrapping() {
+    return engine.bootstrap || (!founders().isEmpty() && formatLevel() == FormatLevels.BASE);
   }
 
   /** Whether no node has ever used a data directory. */
@@ -265,7 +265,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
 
   /** The members that the registry records as having participated in this lineage. */
   public List<String> takenPart() {
-    return query(view -> MemberWatch.noted(view, lineage()));
+    return query(view -> MemberActivityRecorder.noted(view, lineage()));
   }
 
   /**

@@ -2,8 +2,8 @@ package dev.assetmanagerd.raft;
 
 import static java.util.stream.Collectors.toSet;
 
-import dev.assetmanagerd.raft.data.Founding;
-import dev.assetmanagerd.raft.data.Joining;
+import dev.assetmanagerd.raft.data.BootstrapMembers;
+import dev.assetmanagerd.raft.data.JoinSettings;
 import dev.assetmanagerd.raft.ratis.RatisConfig;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,8 +27,8 @@ import java.util.Optional;
  * @param tls secures the connections between members; empty for plain TCP
  * @param joining set if a node without data is to be added to a cluster; then {@code peers} has
  *     only this node. Ignored once the node has data
- * @param founding set if a node without data bootstraps a cluster with {@code peers}, and all their
- *     data directories are known. Ignored once the node has data
+ * @param bootstrap set if a node without data bootstraps a cluster with {@code peers}, and all
+ *     their data directories are known. Ignored once the node has data
  */
 public record RaftNodeOptions(
     String nodeId,
@@ -42,8 +42,8 @@ public record RaftNodeOptions(
     String version,
     Duration writeWaitMax,
     Optional<RaftTls> tls,
-    Optional<Joining> joining,
-    Optional<Founding> founding) {
+    Optional<JoinSettings> joining,
+    Optional<BootstrapMembers> bootstrap) {
   private static final Duration WRITE_WAIT_MAX = Duration.ofSeconds(1);
 
   public RaftNodeOptions {
@@ -52,7 +52,7 @@ public record RaftNodeOptions(
 
   /**
    * Creates options for a node that has data, or bootstraps a cluster with {@code peers}. Without
-   * {@link #founding}, a new node cannot be distinguished from one that has lost its data.
+   * {@link #bootstrap}, a new node cannot be distinguished from one that has lost its data.
    */
   public RaftNodeOptions(
       String nodeId,
@@ -82,12 +82,12 @@ public record RaftNodeOptions(
 
   /** Returns a copy that rejects new work once the mean command latency exceeds {@code most}. */
   public RaftNodeOptions writeWaitMax(Duration most) {
-    return with(peers, most, tls, joining, founding);
+    return with(peers, most, tls, joining, bootstrap);
   }
 
   /** Returns a copy with these TLS settings; empty for plain TCP. */
   public RaftNodeOptions secured(Optional<RaftTls> security) {
-    return with(peers, writeWaitMax, security, joining, founding);
+    return with(peers, writeWaitMax, security, joining, bootstrap);
   }
 
   /**
@@ -95,7 +95,7 @@ public record RaftNodeOptions(
    *
    * @throws IllegalArgumentException if they are not those of {@code peers}
    */
-  public RaftNodeOptions founding(Founding all) {
+  public RaftNodeOptions bootstrap(BootstrapMembers all) {
     if (!all.founders().keySet().equals(peers.stream().map(PeerSpec::id).collect(toSet()))) {
       throw new IllegalArgumentException(all + " is not founded by " + peers);
     }
@@ -103,7 +103,7 @@ public record RaftNodeOptions(
   }
 
   /** Returns a copy for a node that joins an existing cluster. */
-  public RaftNodeOptions joining(Joining cluster) {
+  public RaftNodeOptions joining(JoinSettings cluster) {
     return with(List.of(self()), writeWaitMax, tls, Optional.of(cluster), Optional.empty());
   }
 
@@ -111,8 +111,8 @@ public record RaftNodeOptions(
       List<PeerSpec> members,
       Duration most,
       Optional<RaftTls> security,
-      Optional<Joining> cluster,
-      Optional<Founding> all) {
+      Optional<JoinSettings> cluster,
+      Optional<BootstrapMembers> all) {
     return new RaftNodeOptions(
         nodeId,
         clusterId,

@@ -22,7 +22,7 @@ final class ReadBarrier {
   private static final Backoff BACKOFF = Backoff.ofMillis(5, 100);
 
   private final RaftView raft;
-  private final LeaderReads leaderReads;
+  private final LeaderReadIndex leaderReads;
   private final PeerLink link;
   private final Timers timers;
   private final Executor executor;
@@ -49,7 +49,7 @@ final class ReadBarrier {
    */
   ReadBarrier(
       RaftView raft,
-      LeaderReads leaderReads,
+      LeaderReadIndex leaderReads,
       PeerLink link,
       Timers timers,
       Executor executor,

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.log.v1.LogEntry;
-import dev.assetmanagerd.raft.data.SnapshotFiles;
-import dev.assetmanagerd.raft.ratis.PauseWatch;
+import dev.assetmanagerd.raft.data.RaftSnapshotFiles;
+import dev.assetmanagerd.raft.ratis.StateMachinePauseWatchdog;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.MembersDetail;
@@ -47,11 +47,11 @@ import org.slf4j.LoggerFactory;
 final class RegistryStateMachine extends BaseStateMachine {
   private static final Logger LOG = LoggerFactory.getLogger(RegistryStateMachine.class);
 
-  private final LiveRegistry registry;
+  private final ReplaceableRegistry registry;
   private final ApplyThread applyThread;
   private final Events events;
-  private final PauseWatch pauseWatch;
-  private final SnapshotFiles storage = new SnapshotFiles();
+  private final StateMachinePauseWatchdog pauseWatch;
+  private final RaftSnapshotFiles storage = new RaftSnapshotFiles();
   private volatile boolean started;
 
   /** Events for the rest of the node. Called on Ratis's threads, which must not be blocked. */
@@ -76,12 +76,12 @@ final class RegistryStateMachine extends BaseStateMachine {
    * @param timers used to detect a Raft snapshot installation that never finishes
    */
   RegistryStateMachine(
-      LiveRegistry registry, ApplyThread applyThread, Events events, Timers timers) {
+      ReplaceableRegistry registry, ApplyThread applyThread, Events events, Timers timers) {
     this.registry = registry;
     this.applyThread = applyThread;
     this.events = events;
     this.pauseWatch =
-        new PauseWatch(
+        new StateMachinePauseWatchdog(
             (task, millis) -> timers.after(millis, task),
             () -> getLifeCycleState() == LifeCycle.State.PAUSED,
             events::failed);
@@ -92,7 +92,7 @@ final class RegistryStateMachine extends BaseStateMachine {
     started = true;
   }
 
-  SnapshotFiles snapshots() {
+  RaftSnapshotFiles snapshots() {
     return storage;
   }
 
@@ -283,7 +283,7 @@ final class RegistryStateMachine extends BaseStateMachine {
       throw new IOException("there is no snapshot to install");
     }
     Path file = snapshot.getFile().getPath();
-    SnapshotFiles.sync(file);
+    RaftSnapshotFiles.sync(file);
     LogPosition position = registry.replace(file);
     if (!position.equals(position(snapshot))) {
       throw new IOException(file + " holds " + position + ", not what its name says");

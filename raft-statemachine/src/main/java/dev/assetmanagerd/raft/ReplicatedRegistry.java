@@ -21,7 +21,7 @@ public interface ReplicatedRegistry {
    * outcome. If it fails, {@link ClusterUnavailableException#outcomeUnknown()} tells whether the
    * command may still have been applied.
    */
-  CompletableFuture<Committed> propose(Command command, Deadline deadline);
+  CompletableFuture<CommittedOutcome> propose(Command command, Deadline deadline);
 
   /**
    * Completes when this node has applied all writes that any client got acknowledged before the

@@ -6,18 +6,19 @@
  *
  * <ul>
  *   <li>Proposing: {@code ProposalQueue}, {@code PendingCommand}, {@code ProposalResults}, {@code
- *       Shedding}, {@code PeerLink}.
- *   <li>Appending on the leader: {@code LeaderLog}, {@code Admission}, {@code Stamper}, {@code
- *       IdFiller}, {@code ProposedEntry}.
+ *       LoadShedder}, {@code PeerLink}.
+ *   <li>Appending on the leader: {@code LeaderLogWriter}, {@code CommandAdmission}, {@code
+ *       LogEntryFactory}, {@code CommandIdAssigner}, {@code ProposedEntry}.
  *   <li>Applying: {@code RegistryStateMachine}, {@code ApplyThread}, {@code AppliedIndex}, {@code
- *       LiveRegistry}, {@code Snapshotter}, {@code ReplicaHashes}.
- *   <li>Reading and watching: {@code ReadBarrier}, {@code LeaderReads}, {@code LeaderLeaseClock},
- *       {@code Freshness}, {@code ChangeHistory}, {@code IndexOffset}.
- *   <li>Leading: {@code Leadership}, {@code Handover}, and the {@code LeaderTasks} ({@code
- *       ClusterClock}, {@code LeaseExpiry}, {@code MemberWatch}).
- *   <li>Members: {@code Membership}, {@code Members}, {@code KnownMembers}, {@code Departure}.
- *   <li>Monitoring: {@code RaftMonitor}, {@code RaftState}, {@code RaftFiles}, {@code ClockSkew},
- *       {@code RegistryTimings}.
+ *       ReplaceableRegistry}, {@code RaftSnapshotter}, {@code ReplicaHashes}.
+ *   <li>Reading and watching: {@code ReadBarrier}, {@code LeaderReadIndex}, {@code
+ *       LeaderLeaseClock}, {@code ReplicaStaleness}, {@code ChangeHistory}, {@code LogIndexOffset}.
+ *   <li>Leading: {@code LeadershipNotifier}, {@code LeadershipHandover}, and the {@code
+ *       LeaderTasks} ({@code ClusterClock}, {@code LeaseExpiry}, {@code MemberActivityRecorder}).
+ *   <li>Members: {@code Membership}, {@code Members}, {@code KnownMembers}, {@code
+ *       NodeRemovalDetector}.
+ *   <li>Monitoring: {@code RaftMonitor}, {@code RaftState}, {@code RaftFileSizes}, {@code
+ *       ClockSkew}, {@code RegistryTimings}.
  * </ul>
  *
  * <p>One thread, {@code registry-applier}, writes the registry; queries run on the caller's thread.

@@ -8,10 +8,10 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.command.CommandType;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.vm.v1.HostState;
 import java.util.Arrays;
 import java.util.List;
@@ -30,7 +30,7 @@ public final class FormatLevels {
 
   /** The highest level that this program supports. */
   public static final int HIGHEST =
-      Arrays.stream(Feature.values()).mapToInt(Feature::level).max().orElseThrow();
+      Arrays.stream(FormatFeature.values()).mapToInt(FormatFeature::level).max().orElseThrow();
 
   private FormatLevels() {}
 
@@ -44,48 +44,48 @@ public final class FormatLevels {
     CommandType<?, ?> type = RegistryFeatures.typeOf(command);
     int kind = type == null ? BASE : type.since().level();
     // Some fields need a higher format level than the command that contains them.
-    if (command.hasOrigin() || QuotaBook.isNeededBy(command)) {
-      kind = Math.max(kind, Feature.AUDIT.level());
+    if (command.hasOrigin() || QuotaAccounting.isNeededBy(command)) {
+      kind = Math.max(kind, FormatFeature.AUDIT.level());
     }
     if (isAboutUndeleting(command) || !command.getRegisterAsset().getSignature().isEmpty()) {
-      kind = Math.max(kind, Feature.UNDELETE.level());
+      kind = Math.max(kind, FormatFeature.UNDELETE.level());
     }
     if (command.getRegisterAsset().getMoreSignaturesCount() > 0) {
-      kind = Math.max(kind, Feature.SIGNATURE_LISTS.level());
+      kind = Math.max(kind, FormatFeature.SIGNATURE_LISTS.level());
     }
     if (command.getMoveChannel().getWarmPercent() != 0) {
-      kind = Math.max(kind, Feature.WARM_HOSTS.level());
+      kind = Math.max(kind, FormatFeature.WARM_HOSTS.level());
     }
     if (!command.getRequestBuild().getPull().isEmpty() || command.getRegisterAsset().hasBuilt()) {
-      kind = Math.max(kind, Feature.PULLS.level());
+      kind = Math.max(kind, FormatFeature.PULLS.level());
     }
     if (command.getMarkDeleting().getCollection() != 0) {
-      kind = Math.max(kind, Feature.COLLECTIONS.level());
+      kind = Math.max(kind, FormatFeature.COLLECTIONS.level());
     }
     if (command.getRegisterAsset().getBuilt().hasWarmMove()) {
-      kind = Math.max(kind, Feature.PULL_OPTIONS.level());
+      kind = Math.max(kind, FormatFeature.PULL_OPTIONS.level());
     }
     if (!command.getOrigin().getHost().isEmpty() || command.getOrigin().getConfined()) {
-      kind = Math.max(kind, Feature.HOSTS.level());
+      kind = Math.max(kind, FormatFeature.HOSTS.level());
     }
     if (!command.getRegisterAsset().getSparseDigest().isEmpty()) {
-      kind = Math.max(kind, Feature.SPARSE_DIGESTS.level());
+      kind = Math.max(kind, FormatFeature.SPARSE_DIGESTS.level());
     }
     if (StoreRows.storeIds(command).stream().anyMatch(id -> !id.isEmpty())) {
-      kind = Math.max(kind, Feature.STORE_MOVES.level());
+      kind = Math.max(kind, FormatFeature.STORE_MOVES.level());
     }
     RegisterSet set = command.getRegisterSet();
     if (set.getSnapshot().hasOrigin()
         || command.getRecoverVm().getNote().getAncestryCount() > 0
         || command.getRecoverVm().getNote().getRecord().getDiverged()
         || command.getSetStoreOwner().getNext().getTakingBack()) {
-      kind = Math.max(kind, Feature.RECONCILIATION.level());
+      kind = Math.max(kind, FormatFeature.RECONCILIATION.level());
     }
     if (set.hasSnapshot()
         || set.getAncestorsCount() > 0
         || set.getKeep() != 0
         || command.getMarkDeleting().getOnlyExpired()) {
-      kind = Math.max(kind, Feature.SNAPSHOTS.level());
+      kind = Math.max(kind, FormatFeature.SNAPSHOTS.level());
     }
     if (set.getSeenRevision() != 0
         || set.getClaim() != 0
@@ -94,25 +94,25 @@ public final class FormatLevels {
         || command.getReserveQuota().hasSave()
         || set.getSnapshot().hasNote()
         || !set.getSnapshot().getPublication().isEmpty()) {
-      kind = Math.max(kind, Feature.VMS.level());
+      kind = Math.max(kind, FormatFeature.VMS.level());
     }
     if (command.getTendBackups().getSpareThrough() != 0) {
-      kind = Math.max(kind, Feature.SPARED_BLOBS.level());
+      kind = Math.max(kind, FormatFeature.SPARED_BLOBS.level());
     }
     if (command.getMarkDeleting().getKeepKernels()) {
-      kind = Math.max(kind, Feature.KEPT_KERNELS.level());
+      kind = Math.max(kind, FormatFeature.KEPT_KERNELS.level());
     }
     if (command.getRecoverVm().getNote().hasReplaced()) {
-      kind = Math.max(kind, Feature.REPLACED_SAVES.level());
+      kind = Math.max(kind, FormatFeature.REPLACED_SAVES.level());
     }
     if (set.getFilesShareLabels()) {
-      kind = Math.max(kind, Feature.LAYERS.level());
+      kind = Math.max(kind, FormatFeature.LAYERS.level());
     }
     if (isAboutRuns(command) || set.getSnapshot().getNote().getUses().getImageRequiresCount() > 0) {
-      kind = Math.max(kind, Feature.VM_RUNS.level());
+      kind = Math.max(kind, FormatFeature.VM_RUNS.level());
     }
     if (needsVmIdentity(command)) {
-      kind = Math.max(kind, Feature.VM_IDENTITY.level());
+      kind = Math.max(kind, FormatFeature.VM_IDENTITY.level());
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
@@ -149,7 +149,7 @@ public final class FormatLevels {
 
   /** Whether {@link #fitted} changes what a command does, such as making a deletion final. */
   public static boolean losesMeaning(Command command, int level) {
-    return !Feature.UNDELETE.isIn(level) && isAboutUndeleting(command);
+    return !FormatFeature.UNDELETE.isIn(level) && isAboutUndeleting(command);
   }
 
   /**
@@ -157,7 +157,7 @@ public final class FormatLevels {
    * with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
-    if (Feature.HOSTS.isIn(level)) {
+    if (FormatFeature.HOSTS.isIn(level)) {
       return command;
     }
     Command.Builder fitted = command.toBuilder();
@@ -167,13 +167,13 @@ public final class FormatLevels {
     if (command.hasRegisterAsset()) {
       fitted.getRegisterAssetBuilder().clearSparseDigest();
     }
-    if (command.hasMarkDeleting() && !Feature.COLLECTIONS.isIn(level)) {
+    if (command.hasMarkDeleting() && !FormatFeature.COLLECTIONS.isIn(level)) {
       fitted.getMarkDeletingBuilder().clearCollection();
-      if (!Feature.UNDELETE.isIn(level)) {
+      if (!FormatFeature.UNDELETE.isIn(level)) {
         fitted.getMarkDeletingBuilder().clearUndeleteMillis().clearPurgeDeleted();
       }
     }
-    return (Feature.AUDIT.isIn(level) ? fitted : fitted.clearOrigin()).build();
+    return (FormatFeature.AUDIT.isIn(level) ? fitted : fitted.clearOrigin()).build();
   }
 
   /** The lowest format level that supports all these commands. */
@@ -192,7 +192,7 @@ public final class FormatLevels {
   public static Optional<Outcome> refusal(Command command, int level) {
     if (!isKnown(command)) {
       return Optional.of(
-          Outcomes.rejected(
+          Rejections.rejected(
               Rule.RULE_FORMAT_LEVEL,
               "",
               "the leader runs an older program, which does not know this kind of command"));
@@ -200,14 +200,14 @@ public final class FormatLevels {
     Optional<String> unknown = UnknownFields.in(command);
     if (unknown.isPresent()) {
       return Optional.of(
-          Outcomes.rejected(
+          Rejections.rejected(
               Rule.RULE_FORMAT_LEVEL,
               unknown.get(),
               "the leader runs an older program, which does not know this field"));
     }
     if (neededBy(command) > HIGHEST) {
       return Optional.of(
-          Outcomes.rejected(
+          Rejections.rejected(
               Rule.RULE_FORMAT_LEVEL,
               "level",
               "the leader's program knows format levels %d to %d, not %d"
@@ -223,7 +223,7 @@ public final class FormatLevels {
       return Optional.empty();
     }
     return Optional.of(
-        Outcomes.rejected(
+        Rejections.rejected(
             Rule.RULE_FORMAT_LEVEL,
             "",
             ("this needs format level %d, and the cluster is at level %d; when all nodes run a"

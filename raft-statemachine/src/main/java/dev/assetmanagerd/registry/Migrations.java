@@ -4,12 +4,12 @@ import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.BaseSchema;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.nio.file.Path;
 
 /**
  * Creates and migrates the schema. Opening a registry creates the {@link BaseSchema}. The command
- * that raises the level creates the {@link Table tables} of the later levels, in its own
+ * that raises the level creates the {@link TableDefinition tables} of the later levels, in its own
  * transaction.
  */
 final class Migrations {
@@ -47,11 +47,13 @@ final class Migrations {
    */
   void raise(int from, int to, long clockMillis) {
     for (int level = from + 1; level <= to; level++) {
-      for (Table table : RegistryFeatures.TABLES) {
+      for (TableDefinition table : RegistryFeatures.TABLES) {
         if (table.since().level() == level) {
           table
               .create()
-              .forEach(text -> sql.execute(text.replace(Table.CLOCK, Long.toString(clockMillis))));
+              .forEach(
+                  text ->
+                      sql.execute(text.replace(TableDefinition.CLOCK, Long.toString(clockMillis))));
         }
       }
       sql.execute("PRAGMA user_version = " + version(level));

@@ -70,7 +70,7 @@ final class ReaderPool implements AutoCloseable {
       }
       sql = idle.pollFirst();
     }
-    return sql == null ? Connections.reader(file) : sql;
+    return sql == null ? SqliteConnections.reader(file) : sql;
   }
 
   private void giveBack(Sql sql, boolean reusable) {

@@ -4,11 +4,11 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.registry.model.RegistryClosedException;
-import dev.assetmanagerd.registry.model.RegistryEvents;
+import dev.assetmanagerd.registry.model.RegistryEventCounts;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Progress;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -46,7 +46,7 @@ public final class RegistryDatabase implements AutoCloseable {
 
   /** The counts when this database was opened. */
   @GuardedBy("counting")
-  private Tally.@Nullable Counted atOpening;
+  private RegistryCounters.@Nullable Counted atOpening;
 
   private RegistryDatabase(Path file, Sql writing, RegistryOptions options) {
     this.file = file;
@@ -70,7 +70,7 @@ public final class RegistryDatabase implements AutoCloseable {
    */
   static RegistryDatabase open(Path file, RegistryOptions options) {
     Path absolute = file.toAbsolutePath();
-    Sql writing = Connections.writer(absolute);
+    Sql writing = SqliteConnections.writer(absolute);
     try {
       return new RegistryDatabase(absolute, writing, options);
     } catch (RuntimeException e) {
@@ -124,7 +124,7 @@ public final class RegistryDatabase implements AutoCloseable {
   public RegistryTotals totals() {
     counting.lock();
     try {
-      Tally.Counted before = atOpening;
+      RegistryCounters.Counted before = atOpening;
       if (before == null) {
         before = countAtOpening();
         atOpening = before;
@@ -136,7 +136,7 @@ public final class RegistryDatabase implements AutoCloseable {
   }
 
   /** Events since this database was opened. Also works after it was closed. */
-  public RegistryEvents events() {
+  public RegistryEventCounts events() {
     return writer.counted().events();
   }
 
@@ -144,9 +144,9 @@ public final class RegistryDatabase implements AutoCloseable {
    * Computes the counts at the time the database was opened, by counting now and subtracting the
    * changes since.
    */
-  private Tally.Counted countAtOpening() {
+  private RegistryCounters.Counted countAtOpening() {
     for (int i = 0; i < COUNT_TRIES; i++) {
-      Tally.Counted since = writer.counted();
+      RegistryCounters.Counted since = writer.counted();
       try (RegistrySnapshot snapshot = snapshot()) {
         if (snapshot.applied().equals(since.applied())) {
           return snapshot.counted().before(since);
@@ -210,7 +210,7 @@ public final class RegistryDatabase implements AutoCloseable {
    * @throws RegistryException if the file is not a registry, or not supported by this program
    */
   public static boolean isBlank(Path file) {
-    return Connections.isBlank(file);
+    return SqliteConnections.isBlank(file);
   }
 
   /**
@@ -219,8 +219,8 @@ public final class RegistryDatabase implements AutoCloseable {
    * @throws RegistryException if the file is not a registry of the current schema
    */
   public static LogPosition positionOf(Path file) {
-    try (Sql copy = Connections.reader(file)) {
-      return Progress.read(copy).applied();
+    try (Sql copy = SqliteConnections.reader(file)) {
+      return ApplyProgress.read(copy).applied();
     }
   }
 
@@ -231,7 +231,7 @@ public final class RegistryDatabase implements AutoCloseable {
    * @throws RegistryException if the file is not a registry, or not supported by this program
    */
   public static <T> T inspect(Path file, Function<RegistryView, T> query) {
-    try (Sql sql = Connections.reader(file)) {
+    try (Sql sql = SqliteConnections.reader(file)) {
       sql.update("BEGIN");
       RegistryView view = new RegistryView(sql);
       try {
@@ -249,12 +249,12 @@ public final class RegistryDatabase implements AutoCloseable {
    * @throws RegistryException names the damage
    */
   public static void verify(Path file) {
-    Connections.verify(file, true);
+    SqliteConnections.verify(file, true);
   }
 
   /** Like {@link #verify}, but does not compare indexes. Takes seconds for a million assets. */
   public static void verifyQuickly(Path file) {
-    Connections.verify(file, false);
+    SqliteConnections.verify(file, false);
   }
 
   static void sync(Path path) throws IOException {

@@ -2,8 +2,8 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Progress;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
 import java.nio.file.Path;
 
 /**
@@ -18,11 +18,11 @@ public final class RegistrySnapshot implements AutoCloseable {
   private RegistrySnapshot(Sql sql) {
     this.sql = sql;
     sql.update("BEGIN");
-    this.applied = Progress.read(sql).applied(); // SQLite fixes the snapshot at the first read
+    this.applied = ApplyProgress.read(sql).applied(); // SQLite fixes the snapshot at the first read
   }
 
   static RegistrySnapshot open(Path file) {
-    Sql sql = Connections.reader(file);
+    Sql sql = SqliteConnections.reader(file);
     try {
       return new RegistrySnapshot(sql);
     } catch (RuntimeException e) {
@@ -48,8 +48,8 @@ public final class RegistrySnapshot implements AutoCloseable {
   }
 
   /** Counts all assets and leases. */
-  Tally.Counted counted() {
-    return Tally.read(sql, applied);
+  RegistryCounters.Counted counted() {
+    return RegistryCounters.read(sql, applied);
   }
 
   @Override

@@ -2,8 +2,8 @@ package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.registry.model.RegistryEvents;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.model.RegistryEventCounts;
+import dev.assetmanagerd.registry.table.RegistryCounters;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -14,7 +14,7 @@ import java.util.List;
  * @param leases includes expired leases that no command has ended
  * @param events events since the registry was opened
  */
-public record RegistryTotals(List<Assets> assets, long leases, RegistryEvents events) {
+public record RegistryTotals(List<Assets> assets, long leases, RegistryEventCounts events) {
   /**
    * The assets of a type and status.
    *
@@ -27,7 +27,7 @@ public record RegistryTotals(List<Assets> assets, long leases, RegistryEvents ev
     assets = List.copyOf(assets);
   }
 
-  static RegistryTotals of(Tally.Counted counted) {
+  static RegistryTotals of(RegistryCounters.Counted counted) {
     List<Assets> assets = new ArrayList<>();
     for (AssetType type : AssetType.values()) {
       for (AssetStatus status : AssetStatus.values()) {

@@ -19,40 +19,40 @@ import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.ImportPreview;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryCounts;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetLastUse;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.AssetUse;
-import dev.assetmanagerd.registry.table.BackupRows;
-import dev.assetmanagerd.registry.table.BlobQueries;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.Collectable;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.DigestRows;
-import dev.assetmanagerd.registry.table.ErasureRows;
+import dev.assetmanagerd.registry.table.GarbageCandidates;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.LeaseHosts;
-import dev.assetmanagerd.registry.table.LeaseQueries;
-import dev.assetmanagerd.registry.table.Listing;
-import dev.assetmanagerd.registry.table.NoteRows;
-import dev.assetmanagerd.registry.table.Progress;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.QuotaRows;
-import dev.assetmanagerd.registry.table.Replies;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.StoreRows;
-import dev.assetmanagerd.registry.table.Survey;
-import dev.assetmanagerd.registry.table.UploadQueries;
-import dev.assetmanagerd.registry.table.UploadRows;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
+import dev.assetmanagerd.registry.table.apply.IdempotentOutcomes;
+import dev.assetmanagerd.registry.table.blob.BackupRows;
+import dev.assetmanagerd.registry.table.blob.BlobQueries;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.DigestRows;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.registry.table.blob.UploadQueries;
+import dev.assetmanagerd.registry.table.blob.UploadRows;
+import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
+import dev.assetmanagerd.registry.table.lease.LeaseQueries;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.quota.QuotaRows;
+import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.search.ConsoleQueries;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -100,13 +100,13 @@ public final class RegistryView {
       "SELECT count(*) FROM uploads INDEXED BY uploads_open WHERE asset_id = '' AND expires_at > ?";
 
   private final Sql sql;
-  private final Progress progress;
+  private final ApplyProgress progress;
   private boolean closed;
 
   /** The connection must have begun a read transaction. This fixes its snapshot. */
   RegistryView(Sql sql) {
     this.sql = sql;
-    this.progress = Progress.read(sql);
+    this.progress = ApplyProgress.read(sql);
   }
 
   /**
@@ -147,12 +147,12 @@ public final class RegistryView {
     return new SetRows(open(), formatLevel());
   }
 
-  public SnapshotRows snapshots() {
-    return new SnapshotRows(context().sql(), formatLevel(), clusterTimeMillis());
+  public SaveRows snapshots() {
+    return new SaveRows(context().sql(), formatLevel(), clusterTimeMillis());
   }
 
-  public NoteRows notes() {
-    return snapshots().vms().notes();
+  public RecoveryRecordRows recoveryRecords() {
+    return snapshots().vms().recoveryRecords();
   }
 
   public ErasureRows erasures() {
@@ -165,8 +165,9 @@ public final class RegistryView {
    * the leader has got.
    */
   public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
-    EntryTime now = new EntryTime(0, clusterTimeMillis(), 0, formatLevel(), "", "");
-    return Optional.ofNullable(new QuotaBook(context().sql()).lastingRefusal(owners, set, now));
+    EntryContext now = new EntryContext(0, clusterTimeMillis(), 0, formatLevel(), "", "");
+    return Optional.ofNullable(
+        new QuotaAccounting(context().sql()).lastingRefusal(owners, set, now));
   }
 
   public StoreRows store() {
@@ -182,8 +183,8 @@ public final class RegistryView {
   }
 
   /** Returns the aggregate queries that the web console uses. */
-  public Survey survey() {
-    return new Survey(open());
+  public ConsoleQueries consoleQueries() {
+    return new ConsoleQueries(open());
   }
 
   public ChannelRows channels() {
@@ -191,8 +192,8 @@ public final class RegistryView {
   }
 
   /** The assets that can be undeleted. */
-  public DeletedRows deleted() {
-    return new DeletedRows(open(), formatLevel(), progress.clusterTimeMillis());
+  public DeletedAssetRows deleted() {
+    return new DeletedAssetRows(open(), formatLevel(), progress.clusterTimeMillis());
   }
 
   /** How often the labels of an asset have changed. */
@@ -202,7 +203,7 @@ public final class RegistryView {
 
   /** The signatures of an asset, in the order in which they were added. */
   public List<ByteString> signatures(String assetId) {
-    return has(Feature.SIGNATURES) ? SignatureHandler.of(open(), assetId) : List.of();
+    return has(FormatFeature.SIGNATURES) ? SignatureHandler.of(open(), assetId) : List.of();
   }
 
   /** The last log entry in this view. */
@@ -216,13 +217,13 @@ public final class RegistryView {
   }
 
   /** Whether the registry's format level has a feature. */
-  public boolean has(Feature feature) {
+  public boolean has(FormatFeature feature) {
     return feature.isIn(formatLevel());
   }
 
   /** Ids of all nodes that have ever been members, sorted; empty below format level 3. */
-  public List<String> notedMembers() {
-    return !has(Feature.MEMBER_NOTES)
+  public List<String> recordedMembers() {
+    return !has(FormatFeature.MEMBER_NOTES)
         ? List.of()
         : open().list("SELECT id FROM noted_members ORDER BY id", row -> row.text(1));
   }
@@ -250,7 +251,7 @@ public final class RegistryView {
    * @throws IllegalArgumentException if the query has more than 64 labels
    */
   public AssetPage list(AssetQuery query) {
-    return new Listing(open()).page(query);
+    return new AssetListing(open()).page(query);
   }
 
   /**
@@ -264,14 +265,14 @@ public final class RegistryView {
    * @param after the last result of the call before; null to start
    * @param limit maximum number of assets
    */
-  public List<Asset> collectable(Idle idle, @Nullable Asset after, int limit) {
-    return Collectable.page(
+  public List<Asset> collectable(IdleThreshold idle, @Nullable Asset after, int limit) {
+    return GarbageCandidates.page(
         open(), idle, after, progress.clusterTimeMillis(), formatLevel(), limit);
   }
 
   /** Whether there are assets for which {@link #isIdle} uses the cluster clock. */
   public boolean measuresIdleness() {
-    return has(Feature.ASSET_USE) && open().first(ANY_ASSET, row -> true).isPresent();
+    return has(FormatFeature.ASSET_USE) && open().first(ANY_ASSET, row -> true).isPresent();
   }
 
   /**
@@ -280,20 +281,20 @@ public final class RegistryView {
    *
    * @param asset from this view
    */
-  public boolean isIdle(Asset asset, Idle idle) {
-    return !has(Feature.ASSET_USE)
+  public boolean isIdle(Asset asset, IdleThreshold idle) {
+    return !has(FormatFeature.ASSET_USE)
         ? asset.getLastAccessedAt() < idle.lastAccessedBefore()
-        : AssetUse.isIdle(open(), asset.getId(), idle, progress.clusterTimeMillis());
+        : AssetLastUse.isIdle(open(), asset.getId(), idle, progress.clusterTimeMillis());
   }
 
   /** Whether rows of a single-node daemon were imported. */
   public boolean hasImports() {
-    return has(Feature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
+    return has(FormatFeature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
   }
 
   /** Finds ids with this prefix and suffix among assets, deleted assets, leases and sessions. */
   public List<String> ids(String prefix, String suffix, int limit) {
-    String deleted = !has(Feature.UNDELETE) ? "" : " UNION ALL SELECT id FROM deleted_assets";
+    String deleted = !has(FormatFeature.UNDELETE) ? "" : " UNION ALL SELECT id FROM deleted_assets";
     return open().list(IDS.formatted(deleted), row -> row.text(1), prefix, suffix, limit);
   }
 
@@ -323,7 +324,9 @@ public final class RegistryView {
 
   /** The ids of the assets that callers have leased through a host's agent. */
   public List<String> leasedBy(String host, int limit) {
-    return has(Feature.HOSTS) ? new LeaseHosts(open()).leasedAssets(host, limit) : List.of();
+    return has(FormatFeature.HOSTS)
+        ? new LeaseHostRows(open()).leasedAssets(host, limit)
+        : List.of();
   }
 
   /** Finds an AVAILABLE asset with this checksum. */
@@ -340,7 +343,7 @@ public final class RegistryView {
         || new UploadRows(sql).any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()
-        || (has(Feature.QUOTAS) && new QuotaRows(sql).anyReserved())
+        || (has(FormatFeature.QUOTAS) && new QuotaRows(sql).anyReserved())
         || blobs().hasDeadlines();
   }
 
@@ -350,12 +353,12 @@ public final class RegistryView {
    */
   public Optional<Outcome> reply(IdempotencyKey key) {
     return Optional.ofNullable(
-        new Replies(open()).replayOrReject(key, progress.clusterTimeMillis()));
+        new IdempotentOutcomes(open()).replayOrReject(key, progress.clusterTimeMillis()));
   }
 
   /** The outcome of the command that had this idempotency key, whatever its request was. */
   public Optional<Outcome> outcomeOfKey(String key) {
-    return new Replies(open()).outcome(key, progress.clusterTimeMillis());
+    return new IdempotentOutcomes(open()).outcome(key, progress.clusterTimeMillis());
   }
 
   /**
@@ -378,27 +381,29 @@ public final class RegistryView {
 
   /** All backups, the earliest first. Their number is limited. */
   public List<Backup> backups() {
-    return !has(Feature.BACKUPS) ? List.of() : new BackupRows(open()).all();
+    return !has(FormatFeature.BACKUPS) ? List.of() : new BackupRows(open()).all();
   }
 
   /** Whether there is a backup, or a blob that is kept for one. */
   public boolean backupsToTend() {
-    return has(Feature.BACKUPS) && new BackupRows(open()).anything();
+    return has(FormatFeature.BACKUPS) && new BackupRows(open()).anything();
   }
 
   /** Events of the audit trail, the latest first; empty below format level 3. */
   public AuditPage auditEvents(AuditQuery query) {
-    return !has(Feature.AUDIT) ? new AuditPage(List.of(), null) : AuditSearch.page(open(), query);
+    return !has(FormatFeature.AUDIT)
+        ? new AuditPage(List.of(), null)
+        : AuditSearch.page(open(), query);
   }
 
   /** The limits of the audit trail; below format level 3, the default. */
   public AuditPolicy auditPolicy() {
-    return !has(Feature.AUDIT) ? AuditPolicy.EVERYTHING : AuditPolicy.read(open());
+    return !has(FormatFeature.AUDIT) ? AuditPolicy.EVERYTHING : AuditPolicy.read(open());
   }
 
   /** All quotas, with used and reserved amounts; empty below format level 3. */
   public List<Quota> quotas() {
-    return !has(Feature.QUOTAS)
+    return !has(FormatFeature.QUOTAS)
         ? List.of()
         : new QuotaRows(open())
             .all(progress.clusterTimeMillis()).stream().map(deleted()::addedTo).toList();
@@ -410,7 +415,7 @@ public final class RegistryView {
    * @param labels labels of a future asset
    */
   public boolean hasQuota(String caller, Map<String, String> labels) {
-    return has(Feature.QUOTAS)
+    return has(FormatFeature.QUOTAS)
         && !new QuotaRows(open()).about(caller, labels, formatLevel()).isEmpty();
   }
 

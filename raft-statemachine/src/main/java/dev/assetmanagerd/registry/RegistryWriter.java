@@ -3,13 +3,13 @@ package dev.assetmanagerd.registry;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.ClockState;
+import dev.assetmanagerd.registry.model.ClusterClockState;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Progress;
-import dev.assetmanagerd.registry.table.Pruning;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
+import dev.assetmanagerd.registry.table.apply.ExpiredRowPruner;
 import dev.assetmanagerd.watch.v1.Change;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,13 +43,13 @@ public final class RegistryWriter {
   private static final int WAL_WAIT_MILLIS = 40;
 
   private final Sql sql;
-  private final Applier applier;
+  private final LogEntryApplier applier;
   private final Path wal;
 
   private volatile LogPosition applied;
   private volatile int formatLevel;
   private State state = State.IDLE;
-  private ClockState clock;
+  private ClusterClockState clock;
   private long commits;
   private long walBytesAllowed = WAL_BYTES_MAX;
 
@@ -61,13 +61,13 @@ public final class RegistryWriter {
 
   RegistryWriter(Sql sql, Path file) {
     this.sql = sql;
-    this.applier = new Applier(sql);
+    this.applier = new LogEntryApplier(sql);
     this.wal = file.resolveSibling(file.getFileName() + "-wal");
-    Progress progress = Progress.read(sql);
+    ApplyProgress progress = ApplyProgress.read(sql);
     this.applied = progress.applied();
     this.clock = progress.clock();
     this.formatLevel = applier.formatLevel();
-    applier.tally().commit(applied);
+    applier.counters().commit(applied);
   }
 
   /** The last committed position. Can be called on any thread. */
@@ -81,8 +81,8 @@ public final class RegistryWriter {
   }
 
   /** The counts of committed transactions since the start. Can be called on any thread. */
-  Tally.Counted counted() {
-    return applier.tally().committed();
+  RegistryCounters.Counted counted() {
+    return applier.counters().committed();
   }
 
   /** Returns the changes made by the last applied entry; empty if there were too many to record. */
@@ -111,10 +111,10 @@ public final class RegistryWriter {
     require(State.OPEN);
     state = State.FAILED;
     long before = clock.millis();
-    clock = Applier.check(entry, clock);
+    clock = LogEntryApplier.check(entry, clock);
     List<Outcome> outcomes = applier.apply(entry, clock.millis(), index);
     if (clock.millis() > before) {
-      Pruning.prune(sql, clock.millis(), applier.formatLevel());
+      ExpiredRowPruner.prune(sql, clock.millis(), applier.formatLevel());
     }
     state = State.OPEN;
     return outcomes;
@@ -137,7 +137,7 @@ public final class RegistryWriter {
     sql.update("COMMIT");
     applied = last;
     formatLevel = applier.formatLevel();
-    applier.tally().commit(last);
+    applier.counters().commit(last);
     state = State.IDLE;
     commits++;
     if (commits % WAL_CHECK_COMMITS == 0) {
@@ -168,9 +168,9 @@ public final class RegistryWriter {
       return;
     }
     sql.rollback();
-    clock = Progress.read(sql).clock();
+    clock = ApplyProgress.read(sql).clock();
     applier.reload();
-    applier.tally().rollback();
+    applier.counters().rollback();
     state = State.IDLE;
   }
 
@@ -194,7 +194,7 @@ public final class RegistryWriter {
     }
     sql.execute("PRAGMA busy_timeout = " + WAL_WAIT_MILLIS);
     boolean busy = sql.integer("PRAGMA wal_checkpoint(TRUNCATE)") != 0;
-    sql.execute("PRAGMA busy_timeout = " + Connections.WRITER_WAIT_MILLIS);
+    sql.execute("PRAGMA busy_timeout = " + SqliteConnections.WRITER_WAIT_MILLIS);
     walBytesAllowed = busy ? bytes + WAL_BYTES_MAX : WAL_BYTES_MAX;
   }
 

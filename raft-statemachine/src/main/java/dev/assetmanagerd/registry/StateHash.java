@@ -3,7 +3,7 @@ package dev.assetmanagerd.registry;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.sql.Row;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -49,7 +49,7 @@ final class StateHash {
   static String of(Sql sql, Runnable pause) {
     StateHash hash = new StateHash(pause);
     int level = Migrations.level(sql);
-    for (Table table : RegistryFeatures.TABLES) {
+    for (TableDefinition table : RegistryFeatures.TABLES) {
       if (table.since().isIn(level)) {
         hash.add(sql, table);
       }
@@ -58,13 +58,13 @@ final class StateHash {
   }
 
   /** Hashes only the rows that these tables select. */
-  static String ofRows(Sql sql, List<Table> tables) {
+  static String ofRows(Sql sql, List<TableDefinition> tables) {
     StateHash hash = new StateHash(() -> {});
     tables.forEach(table -> hash.add(sql, table));
     return hash.finish();
   }
 
-  private void add(Sql sql, Table table) {
+  private void add(Sql sql, TableDefinition table) {
     String columns = table.hashColumns();
     text(table.name());
     sql.each(

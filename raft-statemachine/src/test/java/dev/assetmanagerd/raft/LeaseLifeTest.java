@@ -67,7 +67,7 @@ class LeaseLifeTest {
     private final Random random;
     private final long seed;
     private final long[] wall = new long[3];
-    private final List<Stamper> nodes = new ArrayList<>();
+    private final List<LogEntryFactory> nodes = new ArrayList<>();
     private final List<Stamped> stamped = new ArrayList<>();
     private final Map<String, Held> asked = new HashMap<>();
     private final List<Held> held = new ArrayList<>();
@@ -90,7 +90,7 @@ class LeaseLifeTest {
         int node = i;
         long offset = random.nextLong() / 4;
         nodes.add(
-            new Stamper(
+            new LogEntryFactory(
                 () -> 1_700_000_000_000L + now + wall[node],
                 () -> TimeUnit.MILLISECONDS.toNanos(now) + offset,
                 new Ulids(new Random(i))));

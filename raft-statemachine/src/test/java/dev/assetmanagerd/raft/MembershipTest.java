@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.assetmanagerd.raft.data.Founding;
-import dev.assetmanagerd.raft.data.Joining;
+import dev.assetmanagerd.raft.data.BootstrapMembers;
+import dev.assetmanagerd.raft.data.JoinSettings;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.raft.data.TestDisk;
 import java.io.IOException;
@@ -123,7 +123,7 @@ class MembershipTest {
       cluster.awaitLeader();
       String follower = cluster.aFollower();
       long behind = cluster.node(cluster.awaitLeader()).membership().commitIndex();
-      RaftNode joiner = cluster.startNew("n4", new Joining("", behind));
+      RaftNode joiner = cluster.startNew("n4", new JoinSettings("", behind));
       change(cluster, with(cluster, "n4", false));
       await().atMost(TestCluster.TIMEOUT).until(() -> !joiner.waitsToBeAdded());
       for (String id : List.of(follower, "n4")) {
@@ -222,7 +222,7 @@ class MembershipTest {
     try (var cluster = new TestCluster(root, 1).startAll()) {
       cluster.awaitLeader();
       long behind = cluster.node("n1").membership().commitIndex() + 40;
-      RaftNode joiner = cluster.startNew("n2", new Joining("", behind));
+      RaftNode joiner = cluster.startNew("n2", new JoinSettings("", behind));
       change(cluster, with(cluster, "n2", false)); // as if read from an old log
       cluster.propose("n1", TestCommands.register("a-1"));
       assertThat(cluster.node("n1").membership().current().index()).isLessThanOrEqualTo(behind);
@@ -251,16 +251,16 @@ class MembershipTest {
           .isInstanceOf(RemovedException.class);
       cluster.stop("n4");
       TestDisk.delete(cluster.directory("n4"));
-      List<CompletableFuture<Committed>> written = new ArrayList<>();
+      List<CompletableFuture<CommittedOutcome>> written = new ArrayList<>();
       for (int i = 0; i < 3_000; i++) {
         written.add(cluster.node(leader).propose(TestCommands.register("a-" + i), seconds(30)));
       }
-      for (CompletableFuture<Committed> one : written) {
+      for (CompletableFuture<CommittedOutcome> one : written) {
         one.get(40, TimeUnit.SECONDS);
       }
 
       long behind = cluster.node(leader).membership().commitIndex();
-      RaftNode again = cluster.startNew("n4", new Joining("", behind));
+      RaftNode again = cluster.startNew("n4", new JoinSettings("", behind));
       assertThat(again.waitsToBeAdded()).isTrue();
       change(cluster, with(cluster, "n4", false));
       await().atMost(TestCluster.TIMEOUT).until(() -> !again.waitsToBeAdded());
@@ -274,12 +274,12 @@ class MembershipTest {
 
   @Test
   void firstMemberWithoutItsDataCannotVoteInItsCluster() throws Exception {
-    Founding founding = Founding.of("test", Map.of("n1", "first"));
+    BootstrapMembers bootstrap = BootstrapMembers.of("test", Map.of("n1", "first"));
     try (var cluster = new TestCluster(root, 1)) {
-      cluster.startFounding("n1", founding);
+      cluster.startFounding("n1", bootstrap);
       cluster.awaitLeader();
       for (String id : List.of("n2", "n3")) {
-        cluster.startNew(id, new Joining(founding.lineage(), -1));
+        cluster.startNew(id, new JoinSettings(bootstrap.lineage(), -1));
         change(cluster, with(cluster, id, false));
         change(cluster, with(cluster, id, true));
       }
@@ -290,7 +290,8 @@ class MembershipTest {
       cluster.crash("n3");
 
       // With the vote of the empty n1, n1 or n2 would become the leader.
-      RaftNode again = cluster.startFounding("n1", Founding.of("test", Map.of("n1", "second")));
+      RaftNode again =
+          cluster.startFounding("n1", BootstrapMembers.of("test", Map.of("n1", "second")));
       await().atMost(TestCluster.TIMEOUT).until(again::isLeader);
       cluster.propose("n1", TestCommands.register("elsewhere"));
       // It may lead for a moment, with the vote of n3 and the entries that n3 has just accepted.
@@ -306,7 +307,7 @@ class MembershipTest {
       assertThat(cluster.readsLinearizably("n2", "elsewhere")).isFalse();
       assertThat(again.terminated().toCompletableFuture()).isNotDone();
 
-      ClusterName former = new ClusterName("test", founding.lineage());
+      ClusterName former = new ClusterName("test", bootstrap.lineage());
       assertThat(again.heardOfMembership(new ClusterName("test", again.lineage()), "n1", "n2"))
           .isFalse();
       assertThat(cluster.node("n2").heardOfMembership(new ClusterName("test", ""), "n2", "n3"))

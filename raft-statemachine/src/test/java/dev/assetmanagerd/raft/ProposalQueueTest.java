@@ -32,7 +32,7 @@ class ProposalQueueTest {
           silentLink(),
           timers,
           Runnable::run,
-          new Shedding(Duration.ofSeconds(1), System::nanoTime));
+          new LoadShedder(Duration.ofSeconds(1), System::nanoTime));
 
   @AfterEach
   void close() {

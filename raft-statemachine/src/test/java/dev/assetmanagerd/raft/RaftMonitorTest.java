@@ -134,10 +134,10 @@ class RaftMonitorTest {
 
       long index = node.snapshotNow().get();
 
-      RaftFiles files = node.monitor().files();
+      RaftFileSizes files = node.monitor().files();
       assertThat(files.logBytes()).isPositive();
       assertThat(files.registryBytes()).isPositive();
-      RaftFiles.Snapshot snapshot = files.snapshot().orElseThrow();
+      RaftFileSizes.Snapshot snapshot = files.snapshot().orElseThrow();
       assertThat(snapshot.index()).isEqualTo(index);
       assertThat(snapshot.sizeBytes()).isPositive();
       assertThat(snapshot.modifiedMillis()).isPositive();

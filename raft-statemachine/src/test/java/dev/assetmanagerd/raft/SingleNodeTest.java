@@ -14,7 +14,7 @@ import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.data.TestDisk;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.RegistryException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ class SingleNodeTest {
   void writesSurviveARestart() throws Exception {
     try (var cluster = new TestCluster(root, 1)) {
       cluster.start("n1");
-      Committed committed = cluster.propose("n1", TestCommands.register("a-1"));
+      CommittedOutcome committed = cluster.propose("n1", TestCommands.register("a-1"));
       assertThat(committed.outcome().hasAssetRegistered()).isTrue();
       assertThat(cluster.readsLinearizably("n1", "a-1")).isTrue();
       String hash = cluster.node("n1").status(true).getStateHash();
@@ -58,7 +58,7 @@ class SingleNodeTest {
     try (var cluster = new TestCluster(root, 1)) {
       cluster.start("n1");
       var asset = TestCommands.asset("").toBuilder().setLocation("blobs/x");
-      Committed registered =
+      CommittedOutcome registered =
           cluster.propose(
               "n1",
               Command.newBuilder()
@@ -69,7 +69,7 @@ class SingleNodeTest {
       assertThat(made.getCreatedAt()).isPositive();
       assertThat(made.getLastAccessedAt()).isEqualTo(made.getCreatedAt());
 
-      Committed leased = cluster.propose("n1", TestCommands.acquire(made.getId(), 60));
+      CommittedOutcome leased = cluster.propose("n1", TestCommands.acquire(made.getId(), 60));
       assertThat(leased.outcome().getLeaseGranted().getLeaseId())
           .matches("[0-9A-HJKMNP-TV-Z]{26}")
           .isGreaterThan(made.getId());
@@ -81,7 +81,7 @@ class SingleNodeTest {
   void rejectionIsAnOutcome() throws Exception {
     try (var cluster = new TestCluster(root, 1)) {
       cluster.start("n1");
-      Committed committed = cluster.propose("n1", TestCommands.release("no-such-lease"));
+      CommittedOutcome committed = cluster.propose("n1", TestCommands.release("no-such-lease"));
       assertThat(committed.outcome().getRejection().getRule())
           .isEqualTo(Rejection.Rule.RULE_LEASE_NOT_FOUND);
     }
@@ -92,7 +92,7 @@ class SingleNodeTest {
     try (var cluster = new TestCluster(root, 1)) {
       cluster.start("n1");
       var huge = TestCommands.asset("a-1").toBuilder().setName("x".repeat(2 << 20));
-      Committed committed =
+      CommittedOutcome committed =
           cluster.propose(
               "n1",
               Command.newBuilder()
@@ -129,7 +129,7 @@ class SingleNodeTest {
     try (var cluster = new TestCluster(root, 1, 200)) {
       RaftNode node = cluster.start("n1");
       cluster.awaitLeader();
-      List<CompletableFuture<Committed>> writes = new ArrayList<>();
+      List<CompletableFuture<CommittedOutcome>> writes = new ArrayList<>();
       for (int i = 0; i < 1_500; i++) {
         writes.add(node.propose(TestCommands.register("a-" + i), seconds(20)));
         if (i % 3 == 0) {
@@ -212,7 +212,7 @@ class SingleNodeTest {
   /** With a wall clock that is a year ahead. */
   private static boolean idle(RegistryView view, long seconds) {
     long nextYear = System.currentTimeMillis() / 1000 + 365 * 86_400;
-    return view.isIdle(view.asset("a-1").orElseThrow(), Idle.at(nextYear, seconds));
+    return view.isIdle(view.asset("a-1").orElseThrow(), IdleThreshold.at(nextYear, seconds));
   }
 
   private static int references(RegistryView view, String assetId) {

@@ -7,9 +7,9 @@ import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.raft.data.DataDirectory;
-import dev.assetmanagerd.raft.data.Founding;
-import dev.assetmanagerd.raft.data.Joining;
+import dev.assetmanagerd.raft.data.JoinSettings;
 import dev.assetmanagerd.s3server.FreePorts;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -130,11 +130,11 @@ public final class TestCluster implements AutoCloseable {
 
   /** Starts a node with a new id, which waits to be added. */
   RaftNode startNew(String id) throws IOException {
-    return startNew(id, new Joining("", -1));
+    return startNew(id, new JoinSettings("", -1));
   }
 
   /** Starts a node with a new id, which waits to be added to a given cluster. */
-  RaftNode startNew(String id, Joining cluster) throws IOException {
+  RaftNode startNew(String id, JoinSettings cluster) throws IOException {
     if (!joined.containsKey(id)) {
       joined.put(id, newPeer(id));
     }
@@ -143,8 +143,8 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Starts a node that founds a cluster if its directory is empty. */
-  RaftNode startFounding(String id, Founding founding) throws IOException {
-    first.put(id, options -> options.founding(founding));
+  RaftNode startFounding(String id, BootstrapMembers bootstrap) throws IOException {
+    first.put(id, options -> options.bootstrap(bootstrap));
     return start(id);
   }
 
@@ -181,7 +181,7 @@ public final class TestCluster implements AutoCloseable {
   public DataDirectory openDirectory(String id) throws IOException {
     RaftNodeOptions options = options(id);
     return DataDirectory.open(
-        options.dataDirectory(), clusterId, id, options.joining(), options.founding());
+        options.dataDirectory(), clusterId, id, options.joining(), options.bootstrap());
   }
 
   public List<String> ids() {
@@ -272,7 +272,7 @@ public final class TestCluster implements AutoCloseable {
    * Proposes a command. The call may have to wait for an election, so it gets as long as {@link
    * #awaitLeader}. After an outage, gRPC's pause between attempts to connect adds several seconds.
    */
-  public Committed propose(String id, Command command) throws Exception {
+  public CommittedOutcome propose(String id, Command command) throws Exception {
     return outcome(node(id).propose(command, seconds(TIMEOUT.toSeconds())));
   }
 

@@ -38,7 +38,7 @@ class ThreeNodesTest {
       for (int round = 0; round < 20; round++) {
         for (String writer : cluster.ids()) {
           String asset = "a-" + writer + "-" + round;
-          Committed committed = cluster.propose(writer, TestCommands.register(asset));
+          CommittedOutcome committed = cluster.propose(writer, TestCommands.register(asset));
           assertThat(committed.outcome().hasAssetRegistered()).isTrue();
           for (String reader : cluster.ids()) {
             assertThat(cluster.readsLinearizably(reader, asset))
@@ -54,7 +54,8 @@ class ThreeNodesTest {
   @Test
   void waitingForTheIndexOfAWriteMakesItVisible() throws Exception {
     try (var cluster = new TestCluster(root, 3).startAll()) {
-      Committed committed = cluster.propose(cluster.aFollower(), TestCommands.register("a-1"));
+      CommittedOutcome committed =
+          cluster.propose(cluster.aFollower(), TestCommands.register("a-1"));
       for (RaftNode node : cluster.nodes()) {
         node.awaitApplied(committed.index(), seconds(10)).get(12, TimeUnit.SECONDS);
         assertThat(node.<Boolean>query(view -> view.asset("a-1").isPresent())).isTrue();
@@ -77,7 +78,8 @@ class ThreeNodesTest {
       cluster.propose(leader, raise);
       cluster.propose(leader, TestCommands.register("a"));
 
-      CompletableFuture<Committed> deleted = cluster.start(late).propose(delete, seconds(40));
+      CompletableFuture<CommittedOutcome> deleted =
+          cluster.start(late).propose(delete, seconds(40));
 
       assertThat(deleted.get().outcome().getDeletionMarked().getKept()).isTrue();
     }
@@ -343,7 +345,7 @@ class ThreeNodesTest {
       assertThat(write.reason()).isEqualTo(Reason.NO_LEADER);
       assertThat(write.outcomeUnknown()).isFalse();
       assertThat(alone.caughtUp()).isFalse();
-      List<CompletableFuture<Committed>> tooMany = new ArrayList<>();
+      List<CompletableFuture<CommittedOutcome>> tooMany = new ArrayList<>();
       for (int i = 0; i <= ProposalQueue.WAITING_COMMANDS_MAX; i++) {
         tooMany.add(alone.propose(TestCommands.release("l-" + i), millis(10_000)));
       }
@@ -351,7 +353,7 @@ class ThreeNodesTest {
           .get()
           .extracting(ClusterUnavailableException::reason)
           .isEqualTo(Reason.OVERLOADED);
-      for (CompletableFuture<Committed> call : tooMany) {
+      for (CompletableFuture<CommittedOutcome> call : tooMany) {
         assertThat(failure(call)).isPresent();
       }
 

@@ -773,7 +773,7 @@ class BlobRulesTest {
   }
 
   private long count(String query) {
-    try (Sql sql = Connections.reader(registry.file)) {
+    try (Sql sql = SqliteConnections.reader(registry.file)) {
       return sql.integer(query);
     }
   }

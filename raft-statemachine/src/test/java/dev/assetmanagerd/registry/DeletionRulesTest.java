@@ -16,7 +16,7 @@ import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
 import dev.assetmanagerd.log.v1.DeletionMarked.Why;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -205,7 +205,7 @@ class DeletionRulesTest {
   private List<String> idle(long seconds) {
     return registry
         .database
-        .read(view -> view.collectable(Idle.at(registry.wall, seconds), null, 10))
+        .read(view -> view.collectable(IdleThreshold.at(registry.wall, seconds), null, 10))
         .stream()
         .map(Asset::getId)
         .toList();
@@ -329,7 +329,7 @@ class DeletionRulesTest {
         registry.database.read(
             view -> {
               Asset last = after == null ? null : view.asset(after).orElseThrow();
-              return view.collectable(new Idle(0, before), last, limit);
+              return view.collectable(new IdleThreshold(0, before), last, limit);
             }));
   }
 

@@ -10,8 +10,8 @@ import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.registry.command.AssetRecords;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
 import java.util.List;
@@ -34,7 +34,7 @@ class ErasureRulesTest {
     original = new TestRegistry(directory.resolve("original"));
     restored = new TestRegistry(directory.resolve("restored"));
     for (TestRegistry registry : List.of(original, restored)) {
-      accept(registry, Commands.raiseFormatLevel(Feature.LASTING_ERASURE.level()));
+      accept(registry, Commands.raiseFormatLevel(FormatFeature.LASTING_ERASURE.level()));
       accept(registry, pause("a", "", set -> {}));
     }
   }
@@ -100,7 +100,7 @@ class ErasureRulesTest {
     original.close();
     original = new TestRegistry(directory.resolve("outdated"));
     original.wall += 60;
-    accept(original, Commands.raiseFormatLevel(Feature.LASTING_ERASURE.level()));
+    accept(original, Commands.raiseFormatLevel(FormatFeature.LASTING_ERASURE.level()));
     accept(original, pause("namesake", "", set -> {}));
 
     repeatErasure();
@@ -111,7 +111,8 @@ class ErasureRulesTest {
   @Test
   void recordOfAnotherVmWithTheSameNameAndRevisionIsNotErased() {
     VmNote same =
-        original.database.read(view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+        original.database.read(
+            view -> new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
     VmNote other = same.toBuilder().setRecord(same.getRecord().toBuilder().setCreatedAt(1)).build();
 
     repeatErasure();
@@ -129,7 +130,8 @@ class ErasureRulesTest {
 
       VmNote note =
           original.database.read(
-              view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+              view ->
+                  new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
       assertThat(note.getFormerLocationsList())
           .containsExactlyInAnyOrder(FILE.getLocation(), Commands.asset("a").getLocation());
     }

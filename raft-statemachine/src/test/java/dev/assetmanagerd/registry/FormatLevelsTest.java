@@ -106,7 +106,7 @@ class FormatLevelsTest {
     assertThat(Migrations.version(3)).isEqualTo(6);
     try (TestRegistry registry = new TestRegistry(file)) {
       registry.one(raiseFormatLevel(3));
-      try (Sql sql = Connections.reader(file)) {
+      try (Sql sql = SqliteConnections.reader(file)) {
         assertThat(sql.integer("PRAGMA user_version")).isEqualTo(6);
       }
     }

@@ -9,9 +9,9 @@ import dev.assetmanagerd.registry.model.LeaseQuery;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.NoteRows;
-import dev.assetmanagerd.registry.table.Tally;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,7 +68,7 @@ final class HistoryRunner implements AutoCloseable {
     empty(besideOne);
     empty(besideOther);
     List.of(one, other).forEach(HistoryRunner::lookAgain);
-    Tally.Counted before = one.writer().counted();
+    RegistryCounters.Counted before = one.writer().counted();
     List<LogEntry> entries = new RandomEntries(seed).withCommands(commands);
     Random random = new Random(~seed);
     int prefix = random.nextInt(entries.size());
@@ -101,7 +101,7 @@ final class HistoryRunner implements AutoCloseable {
     equal(
         "what was counted",
         RegistryTotals.of(one.writer().counted().before(before)).assets(),
-        RegistryTotals.of(Tally.read(besideOne, LogPosition.NONE)).assets());
+        RegistryTotals.of(RegistryCounters.read(besideOne, LogPosition.NONE)).assets());
     equal(
         "leases that were counted",
         one.writer().counted().before(before).leases(),
@@ -268,7 +268,7 @@ final class HistoryRunner implements AutoCloseable {
     VmRows vms = new VmRows(besideOne, FormatLevels.HIGHEST, clock);
     String name = ModelManagedVm.NAME;
     return ModelManagedVm.text(
-        vms.notes().state(name).map(NoteRows.State::sequence).orElse(0L),
+        vms.recoveryRecords().state(name).map(RecoveryRecordRows.State::sequence).orElse(0L),
         vms.get(name),
         vms.snapshots().kept(name));
   }

@@ -134,7 +134,7 @@ class IdempotencyRulesTest {
   }
 
   private long replies() {
-    try (Sql sql = Connections.reader(registry.file)) {
+    try (Sql sql = SqliteConnections.reader(registry.file)) {
       return sql.integer("SELECT count(*) FROM replies");
     }
   }

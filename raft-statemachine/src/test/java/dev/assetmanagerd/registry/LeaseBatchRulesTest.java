@@ -273,7 +273,7 @@ class LeaseBatchRulesTest {
   void oldReleasesAreForgotten() {
     registry.apply(acquire("a", "l", 0), release("l"));
     registry.advanceClock(HOUR);
-    try (Sql sql = Connections.reader(registry.file)) {
+    try (Sql sql = SqliteConnections.reader(registry.file)) {
       assertThat(sql.integer("SELECT count(*) FROM released_leases")).isZero();
     }
   }

@@ -15,8 +15,8 @@ import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Listing;
-import dev.assetmanagerd.registry.table.Listing.CountedLabel;
+import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.search.AssetListing.CountedLabel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -145,7 +145,7 @@ class ListingTest {
   @Test
   void tooManyLabelsAreRefused() {
     Map<String, String> labels = new HashMap<>();
-    for (int i = 0; i <= Listing.LABELS_MAX; i++) {
+    for (int i = 0; i <= AssetListing.LABELS_MAX; i++) {
       labels.put("k" + i, "v");
     }
     assertThatThrownBy(() -> list(query(ANY_TYPE, ANY_STATUS, labels, 1)))
@@ -276,8 +276,8 @@ class ListingTest {
   }
 
   private List<String> plan(AssetQuery query, List<CountedLabel> counted) {
-    try (Sql sql = Connections.reader(file)) {
-      Listing.Statement statement = new Listing(sql).statement(query, counted);
+    try (Sql sql = SqliteConnections.reader(file)) {
+      AssetListing.Statement statement = new AssetListing(sql).statement(query, counted);
       return sql.list(
           "EXPLAIN QUERY PLAN " + statement.sql(),
           row -> row.text(4),
@@ -288,9 +288,9 @@ class ListingTest {
   @Test
   void rarestLabelIsTheDriver() {
     fill(400, 3);
-    try (Sql sql = Connections.reader(file)) {
+    try (Sql sql = SqliteConnections.reader(file)) {
       List<CountedLabel> labels =
-          new Listing(sql).rarestFirst(Map.of("env", "prod", "rare", "yes", "team", "t1"));
+          new AssetListing(sql).rarestFirst(Map.of("env", "prod", "rare", "yes", "team", "t1"));
 
       assertThat(labels).extracting(CountedLabel::key).containsExactly("rare", "team", "env");
       assertThat(labels).isSortedAccordingTo(Comparator.comparingLong(CountedLabel::assets));

@@ -10,9 +10,9 @@ import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.registry.command.AssetRecords;
-import dev.assetmanagerd.registry.model.Ancestry;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.VmVersionVector;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -32,7 +32,7 @@ class MergeRulesTest {
     registry = new TestRegistry(directory.resolve("behind"));
     try (TestRegistry ahead = new TestRegistry(directory.resolve("ahead"))) {
       for (TestRegistry one : List.of(registry, ahead)) {
-        accept(one, Commands.raiseFormatLevel(Feature.RECONCILIATION.level()));
+        accept(one, Commands.raiseFormatLevel(FormatFeature.RECONCILIATION.level()));
         accept(one, pause("a", "", set -> {}));
       }
       accept(ahead, pause("b", "a", set -> {}));
@@ -56,7 +56,7 @@ class MergeRulesTest {
     assertThat(stateIn(registry).getSavesList())
         .map(save -> save.getAsset().getId())
         .containsExactly("b");
-    assertThat(Ancestry.of(stateIn(registry))).isEqualTo(Ancestry.of(later));
+    assertThat(VmVersionVector.of(stateIn(registry))).isEqualTo(VmVersionVector.of(later));
   }
 
   @Test
@@ -73,7 +73,7 @@ class MergeRulesTest {
 
   private static VmNote stateIn(TestRegistry registry) {
     return registry.database.read(
-        view -> new AssetRecords(view.context()).noteOf("vm").orElseThrow());
+        view -> new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
   }
 
   private static void accept(TestRegistry registry, Command command) {

@@ -46,7 +46,7 @@ final class Model {
   private long term;
   private long reading;
   private final Map<String, Reply> replies = new HashMap<>();
-  private final Set<String> notedMembers = new TreeSet<>();
+  private final Set<String> recordedMembers = new TreeSet<>();
 
   /** A deletion that found nothing is forgotten like a rejection. */
   private static final Pattern FOUND_NOTHING =
@@ -179,7 +179,7 @@ final class Model {
   private String note(String node) {
     return node.isEmpty()
         ? no(Rule.RULE_INVALID, "node_id")
-        : "member noted " + notedMembers.add(node);
+        : "member noted " + recordedMembers.add(node);
   }
 
   /** Histories start at the highest level. */

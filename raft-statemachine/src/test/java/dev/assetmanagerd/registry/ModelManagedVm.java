@@ -10,7 +10,7 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.HostState.Step;
 import java.util.List;
@@ -37,7 +37,7 @@ final class ModelManagedVm {
   }
 
   static String uid(VmRecord vm) {
-    return VmText.uid(NAME, vm.getFirstNumber(), vm.getCreatedAt());
+    return VmLocationText.uid(NAME, vm.getFirstNumber(), vm.getCreatedAt());
   }
 
   String uid() {

@@ -10,7 +10,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.HostState.Step;

@@ -21,10 +21,10 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.QuotaClaim;
 import dev.assetmanagerd.log.v1.RequestBuild;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Pruning;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.apply.ExpiredRowPruner;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import java.nio.file.Path;
@@ -59,18 +59,18 @@ class QueryPlansTest {
   private static final Set<String> SMALL = Set.of("audit_policy", "backups", "progress", "quotas");
 
   private static final Pattern SCAN = Pattern.compile("SCAN (\\w+)(?: USING.* INDEX (\\w+))?");
-  private static final Idle EVER = new Idle(0, Long.MAX_VALUE);
+  private static final IdleThreshold EVER = new IdleThreshold(0, Long.MAX_VALUE);
   private static final String KEY = "0f".repeat(32);
 
   private Path file;
   private Sql sql;
-  private Applier applier;
+  private LogEntryApplier applier;
 
   @BeforeEach
   void open(@TempDir Path directory) {
     file = directory.resolve("live.db");
-    sql = Connections.writer(file);
-    applier = new Applier(sql);
+    sql = SqliteConnections.writer(file);
+    applier = new LogEntryApplier(sql);
   }
 
   @AfterEach
@@ -103,7 +103,7 @@ class QueryPlansTest {
     apply(UploadTestCommands.open("u"), UploadTestCommands.append("u", 0, 5, "p"));
     apply(UploadTestCommands.complete("u", "a", 5), UploadTestCommands.complete("u", "a", 5));
     apply(UploadTestCommands.open("v"), UploadTestCommands.close("v"));
-    Pruning.prune(sql, Long.MAX_VALUE, applier.formatLevel());
+    ExpiredRowPruner.prune(sql, Long.MAX_VALUE, applier.formatLevel());
 
     assertLookUps(sql, 25);
   }
@@ -120,7 +120,7 @@ class QueryPlansTest {
     apply(UploadTestCommands.open(UploadTestCommands.opening("u").setQuota(claim)));
     apply(UploadTestCommands.append("u", 0, 9, "p"), QuotaTestCommands.reserve("r", claim, 0));
     apply(QuotaTestCommands.register("ci/one", asset, "r"), mark("a"));
-    Pruning.prune(sql, Long.MAX_VALUE, applier.formatLevel());
+    ExpiredRowPruner.prune(sql, Long.MAX_VALUE, applier.formatLevel());
 
     assertLookUps(sql, 25);
   }
@@ -168,7 +168,7 @@ class QueryPlansTest {
   @Test
   void queriesOfTheLeaderNeverScanATable() {
     apply(reserve("r1"), register(uploaded("a", PLAIN), "r1"), want());
-    try (Sql reading = Connections.reader(file)) {
+    try (Sql reading = SqliteConnections.reader(file)) {
       reading.update("BEGIN");
       RegistryView view = new RegistryView(reading);
       Asset last = view.collectable(EVER, null, 10).get(0);

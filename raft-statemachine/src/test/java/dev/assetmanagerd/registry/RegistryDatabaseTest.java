@@ -517,7 +517,7 @@ class RegistryDatabaseTest {
     try (TestRegistry registry = new TestRegistry(file)) {
       CountDownLatch end = new CountDownLatch(1);
       Future<LogPosition> read = readUntil(registry.database, () -> end.getCount() == 0);
-      Duration heldUp = Duration.ofMillis(Connections.WRITER_WAIT_MILLIS);
+      Duration heldUp = Duration.ofMillis(SqliteConnections.WRITER_WAIT_MILLIS);
       Duration longest;
       int rounds = 0;
       do {

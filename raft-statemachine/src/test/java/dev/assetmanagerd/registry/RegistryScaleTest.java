@@ -12,7 +12,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.model.AssetPage;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -76,12 +76,15 @@ class RegistryScaleTest {
       timed("copy of the large one", () -> million.database.copyTo(directory.resolve("copy")));
       timed(
           "collectable assets, none found",
-          () -> million.database.read(view -> view.collectable(new Idle(0, 0), null, 100)));
+          () ->
+              million.database.read(view -> view.collectable(new IdleThreshold(0, 0), null, 100)));
       timed(
           "raise the large one to format level 3", () -> million.one(Commands.raiseFormatLevel(3)));
       timed(
           "collectable assets on both clocks, none found",
-          () -> million.database.read(view -> view.collectable(new Idle(100, 0), null, 100)));
+          () ->
+              million.database.read(
+                  view -> view.collectable(new IdleThreshold(100, 0), null, 100)));
     }
   }
 

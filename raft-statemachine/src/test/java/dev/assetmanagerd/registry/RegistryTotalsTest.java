@@ -8,7 +8,7 @@ import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
-import dev.assetmanagerd.registry.model.RegistryEvents;
+import dev.assetmanagerd.registry.model.RegistryEventCounts;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -31,7 +31,8 @@ class RegistryTotalsTest {
           Commands.register("b"),
           Commands.acquire("a", "lease-1", 0),
           Commands.acquire("a", "lease-2", 0));
-      assertThat(registry.database.totals().events()).isEqualTo(new RegistryEvents(2, 0, 0, 0, 0));
+      assertThat(registry.database.totals().events())
+          .isEqualTo(new RegistryEventCounts(2, 0, 0, 0, 0));
     }
     try (TestRegistry registry = new TestRegistry(file)) {
       registry.apply(Commands.register("c"), Commands.release("lease-1"), Commands.mark("b"));
@@ -45,7 +46,7 @@ class RegistryTotalsTest {
           .containsExactly(2L, 2 * size);
       assertThat(of(totals, AssetStatus.ASSET_STATUS_DELETING).count()).isEqualTo(1);
       assertThat(totals.leases()).isEqualTo(1);
-      assertThat(totals.events()).isEqualTo(new RegistryEvents(0, 0, 1, 0, 0));
+      assertThat(totals.events()).isEqualTo(new RegistryEventCounts(0, 0, 1, 0, 0));
     }
   }
 
@@ -120,7 +121,8 @@ class RegistryTotalsTest {
 
       assertThat(registry.database.read(RegistryView::unfinished))
           .isEqualTo(new RegistryView.Unfinished(1, TestRegistry.START, 1));
-      assertThat(registry.database.totals().events()).isEqualTo(new RegistryEvents(0, 0, 0, 0, 1));
+      assertThat(registry.database.totals().events())
+          .isEqualTo(new RegistryEventCounts(0, 0, 0, 0, 1));
     }
   }
 

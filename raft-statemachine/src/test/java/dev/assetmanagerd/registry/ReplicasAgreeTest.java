@@ -96,7 +96,7 @@ class ReplicasAgreeTest {
 
         assertThat(other.hash()).as("seed %d after %d", seed, from + 60).isEqualTo(one.hash());
         assertThat(batched).as("outcomes of seed %d", seed).isEqualTo(singly);
-        try (Sql sql = Connections.reader(directory.resolve("one"))) {
+        try (Sql sql = SqliteConnections.reader(directory.resolve("one"))) {
           Invariants.thoroughly(sql);
         }
       }

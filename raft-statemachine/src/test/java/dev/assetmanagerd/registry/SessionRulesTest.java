@@ -26,7 +26,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.command.SessionHandler;
-import dev.assetmanagerd.registry.model.Idle;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -61,7 +61,7 @@ class SessionRulesTest {
 
   private List<Asset> collectable() {
     return registry.database.read(
-        view -> view.collectable(Idle.at(TestRegistry.START, 0), null, 9));
+        view -> view.collectable(IdleThreshold.at(TestRegistry.START, 0), null, 9));
   }
 
   private Lease lease(String id) {

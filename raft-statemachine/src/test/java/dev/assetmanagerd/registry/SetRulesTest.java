@@ -16,7 +16,7 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
-import dev.assetmanagerd.registry.table.AssetSearch;
+import dev.assetmanagerd.registry.table.search.AssetSearch;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.nio.file.Path;
 import java.util.List;
@@ -62,7 +62,7 @@ class SetRulesTest {
   void fileGoesWithItsLastSetAndComesBackWithAny() {
     registry.one(newSet("t", "f"));
     assertThat(marked(Commands.mark(0, true, "f", "kernel"))).isEmpty();
-    assertThat(marked(setAside("s", "t"))).containsExactly("s", "t", "f");
+    assertThat(marked(quarantine("s", "t"))).containsExactly("s", "t", "f");
     registry.one(undelete("s"));
     assertThat(registry.exists("f")).isTrue();
   }
@@ -81,18 +81,18 @@ class SetRulesTest {
 
   @Test
   void fileIsPurgedWithItsLastDeletedSet() {
-    registry.apply(newSet("t", "f"), setAside("s", "t"), purgeDeleted("t"));
+    registry.apply(newSet("t", "f"), quarantine("s", "t"), purgeDeleted("t"));
     assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
-    registry.apply(setAside("s"), purgeDeleted("s"));
+    registry.apply(quarantine("s"), purgeDeleted("s"));
     assertThat(rule(undelete("f"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
   }
 
   @ParameterizedTest
   @CsvSource({"0, true", "0, false", "10, false"})
   void deletedSetKeepsItsFileHoweverTheLastSetGoes(long window, boolean purge) {
-    Command.Builder last = setAside("t").toBuilder();
+    Command.Builder last = quarantine("t").toBuilder();
     last.getMarkDeletingBuilder().setUndeleteMillis(window).setPurgeDeleted(purge);
-    registry.apply(newSet("t", "f", "g"), setAside("s"), last.build());
+    registry.apply(newSet("t", "f", "g"), quarantine("s"), last.build());
     registry.advanceClock(900);
 
     assertThat(rule(undelete("g"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
@@ -101,22 +101,23 @@ class SetRulesTest {
 
   @Test
   void fileThatWasKeptForADeletedSetIsPurgedWithIt() {
-    registry.apply(newSet("t", "f"), setAside("s"), Commands.mark(0, true, "t"), purgeDeleted("s"));
+    registry.apply(
+        newSet("t", "f"), quarantine("s"), Commands.mark(0, true, "t"), purgeDeleted("s"));
 
     assertThat(rule(undelete("f"))).isEqualTo(Rule.RULE_ASSET_NOT_FOUND);
   }
 
   @Test
   void memberOfADeletedSetGoesForGoodOnlyIfSomebodyNamesIt() {
-    Command.Builder now = setAside("kernel").toBuilder();
+    Command.Builder now = quarantine("kernel").toBuilder();
     now.getMarkDeletingBuilder()
         .clearUndeleteMillis()
         .setReason(MarkDeleting.Reason.REASON_GARBAGE);
-    registry.apply(setAside("s"), now.build());
+    registry.apply(quarantine("s"), now.build());
     assertThat(registry.one(undelete("s")).hasAssetUndeleted()).isTrue();
 
     now.getMarkDeletingBuilder().clearReason();
-    registry.apply(setAside("s"), now.build());
+    registry.apply(quarantine("s"), now.build());
     assertThat(rule(undelete("s"))).isEqualTo(Rule.RULE_ASSET_NOT_AVAILABLE);
   }
 
@@ -127,10 +128,10 @@ class SetRulesTest {
             .setChecksum("cd".repeat(32))
             .setLocation("other")
             .build();
-    registry.apply(setAside("s", "kernel"), Commands.register(other));
+    registry.apply(quarantine("s", "kernel"), Commands.register(other));
     assertThat(rule(undelete("s"))).isEqualTo(Rule.RULE_ASSET_NOT_AVAILABLE);
     assertThat(registry.exists("f")).isFalse();
-    registry.apply(setAside("kernel"), undelete("s"));
+    registry.apply(quarantine("kernel"), undelete("s"));
     assertThat(registry.asset("kernel").getChecksum()).isEqualTo("ab".repeat(32));
   }
 
@@ -165,7 +166,7 @@ class SetRulesTest {
     assertThat(registry.asset("s").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
 
     registry.apply(
-        setAside("s"), note(NoteBlobs.newBuilder().addMissingAssetIds("kernel")), undelete("s"));
+        quarantine("s"), note(NoteBlobs.newBuilder().addMissingAssetIds("kernel")), undelete("s"));
     assertThat(registry.asset("s").getStatus()).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
   }
 
@@ -193,7 +194,7 @@ class SetRulesTest {
 
   @Test
   void nameOfAVmNeverFallsBackToAnOlderSnapshotByItself() {
-    registry.apply(ofVm("one", ""), ofVm("two", "one"), setAside("one", "two"));
+    registry.apply(ofVm("one", ""), ofVm("two", "one"), quarantine("one", "two"));
     registry.advanceClock(10);
     registry.apply(ofVm("three", ""), undelete("two"));
     assertThat(newest()).hasValue("three");
@@ -208,7 +209,7 @@ class SetRulesTest {
     Command loser = seenNow(ofVm("loser", "common"));
     registry.one(ofVm("winner", "common"));
     Command onPurpose = seenNow(ofVm("back", "common"));
-    registry.one(setAside("winner"));
+    registry.one(quarantine("winner"));
 
     assertThat(rule(loser)).isEqualTo(Rule.RULE_CHANGED);
     assertThat(registry.one(onPurpose).hasAssetRegistered()).isTrue();
@@ -301,7 +302,7 @@ class SetRulesTest {
         .setAsset(Commands.asset(id).toBuilder().setType(type).putLabels("team", "a"));
   }
 
-  private static Command setAside(String... ids) {
+  private static Command quarantine(String... ids) {
     return Command.newBuilder()
         .setMarkDeleting(
             MarkDeleting.newBuilder().addAllAssetIds(List.of(ids)).setUndeleteMillis(1000))

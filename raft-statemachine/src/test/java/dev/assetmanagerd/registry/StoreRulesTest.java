@@ -11,7 +11,7 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.registry.model.BlobRef;
-import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;

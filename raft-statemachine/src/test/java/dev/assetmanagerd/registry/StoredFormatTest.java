@@ -18,7 +18,7 @@ import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -138,13 +138,13 @@ class StoredFormatTest {
   @Test
   void everyColumnIsInTheStateHashUnlessItIsDerived(@TempDir Path directory) {
     List<String> notHashed = new ArrayList<>();
-    try (Sql sql = Connections.writer(directory.resolve("registry.db"))) {
+    try (Sql sql = SqliteConnections.writer(directory.resolve("registry.db"))) {
       new Migrations(sql).raise(FormatLevels.BASE, FormatLevels.HIGHEST, 0);
       for (String table :
           sql.list("SELECT name FROM sqlite_schema WHERE type = 'table'", row -> row.text(1))) {
         String queries =
             RegistryFeatures.TABLES.stream()
-                .map(Table::hashQuery)
+                .map(TableDefinition::hashQuery)
                 .filter(query -> query.matches("(?s).* FROM " + table + "\\b.*"))
                 .map(query -> query.substring(0, query.indexOf(" FROM ")))
                 .collect(joining(" "));
@@ -155,7 +155,7 @@ class StoredFormatTest {
           }
         }
       }
-      for (Table table : RegistryFeatures.TABLES) {
+      for (TableDefinition table : RegistryFeatures.TABLES) {
         sql.execute("CREATE TEMP VIEW hashed AS " + table.hashQuery());
         assertThat(table.hashColumns())
             .as("one letter for each column that the hash query of %s selects", table.name())

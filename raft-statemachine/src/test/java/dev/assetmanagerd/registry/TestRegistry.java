@@ -8,7 +8,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Progress;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -28,8 +28,8 @@ final class TestRegistry implements AutoCloseable {
   TestRegistry(Path file) {
     this.file = file;
     database = RegistryDatabase.open(file);
-    try (Sql sql = Connections.reader(file)) {
-      reading = Progress.read(sql).clock().reading();
+    try (Sql sql = SqliteConnections.reader(file)) {
+      reading = ApplyProgress.read(sql).clock().reading();
     }
   }
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.VmDetail;

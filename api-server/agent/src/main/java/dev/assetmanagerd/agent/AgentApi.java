@@ -1,21 +1,20 @@
 package dev.assetmanagerd.agent;
 
 import dev.assetmanagerd.access.Caller;
-import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.access.Role;
-import dev.assetmanagerd.agent.catalog.ClusterAssets;
-import dev.assetmanagerd.agent.catalog.HostSecrets;
+import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
+import dev.assetmanagerd.agent.catalog.HostVmConfinement;
 import dev.assetmanagerd.agent.catalog.NewestAssets;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
-import dev.assetmanagerd.agent.catalog.RecentAnswers;
-import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.catalog.ReadResponseCache;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.cluster.NodeSelector;
 import dev.assetmanagerd.agent.cluster.StreamForwarding;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.lease.HostLeases;
-import dev.assetmanagerd.agent.settings.AgentSettings;
-import dev.assetmanagerd.agent.snapshot.Snapshots;
-import dev.assetmanagerd.agent.vm.HostVms;
+import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.vm.HostVmCalls;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
@@ -28,18 +27,18 @@ import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
-import dev.assetmanagerd.asset.AssetRequests;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.ApiServices;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.connect.Disconnects;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.connect.ClientDisconnects;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.prepare.Preparation;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
@@ -48,6 +47,7 @@ import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.settings.AgentSettings;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
@@ -81,7 +81,7 @@ import java.util.function.Supplier;
 final class AgentApi {
   private static final int WAITING_THREADS = 2048;
   private static final int PAUSING_THREADS = 32;
-  private static final int QUEUED_PAUSES = 4096;
+  private static final int QUEUED_SAVES = 4096;
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
 
   private static final Set<String> OF_EVERY_VM =
@@ -94,16 +94,16 @@ final class AgentApi {
           "SaveVm",
           "ReleaseVm");
 
-  private final ClusterAssets assets;
-  private final Cluster cluster;
+  private final ClusterAssetResolver assets;
+  private final ClusterClient cluster;
   private final OfflineAnswers offline;
   private final NewestAssets newest;
-  private final HostSecrets secrets;
+  private final HostVmConfinement secrets;
   private final HostLeases leases;
-  private final Preparation preparation;
+  private final AssetPreparer preparation;
   private final AssetFiles files;
-  private final Snapshots snapshots;
-  private final HostVms vms;
+  private final AcceptedSaveCalls snapshots;
+  private final HostVmCalls vms;
   private final Duration fetchTimeout;
 
   /** Runs the calls that wait for bytes; may refuse them. */
@@ -112,7 +112,11 @@ final class AgentApi {
   /** Runs the calls that copy the files of a paused VM; may refuse them. */
   private final Executor pausing;
 
-  AgentApi(AgentSettings settings, HostAgent.Resources with, AssetParts assets, VmParts vms) {
+  AgentApi(
+      AgentSettings settings,
+      HostAgent.Resources with,
+      AgentAssetComponents assets,
+      AgentVmComponents vms) {
     this.assets = assets.lookup;
     this.cluster = assets.cluster;
     this.offline = assets.offline;
@@ -134,7 +138,7 @@ final class AgentApi {
     this.pausing =
         with.threads(
             Threads.pool(
-                "agent-pause-%d", PAUSING_THREADS, new LinkedBlockingQueue<>(QUEUED_PAUSES)));
+                "agent-pause-%d", PAUSING_THREADS, new LinkedBlockingQueue<>(QUEUED_SAVES)));
   }
 
   /** Each call must pass a {@link CallInterceptor} first. */
@@ -159,7 +163,7 @@ final class AgentApi {
     for (ServiceDescriptor service : ApiServices.all()) {
       // An agent that passed on these would lend its own rights to its callers.
       if (service.getMethods().stream()
-          .noneMatch(method -> NOT_CLIENTS.containsAll(MethodRule.of(method).roles()))) {
+          .noneMatch(method -> NOT_CLIENTS.containsAll(MethodAccessRule.of(method).roles()))) {
         ServerServiceDefinition.Builder definition = ServerServiceDefinition.builder(service);
         service.getMethods().forEach(method -> add(definition, method, own));
         services.add(definition.build());
@@ -176,7 +180,7 @@ final class AgentApi {
     if ("PrepareAssets".equals(method.getBareMethodName())) {
       handler = cast(prepareHandler());
     } else if (own.containsKey(method)) {
-      handler = cast(Disconnects.cancelling(own.get(method)));
+      handler = cast(ClientDisconnects.cancelling(own.get(method)));
     } else if (method.getType() != MethodDescriptor.MethodType.UNARY) {
       handler = (call, headers) -> new StreamForwarding<>(call, headers, cluster).start();
     } else {
@@ -186,7 +190,7 @@ final class AgentApi {
                   call, request -> answer(method, request, headers), cluster.timer());
     }
     boolean changesAssets =
-        MethodRule.of(method).changes()
+        MethodAccessRule.of(method).changes()
             && !OF_EVERY_VM.contains(method.getBareMethodName())
             && !LeaseServiceGrpc.SERVICE_NAME.equals(method.getServiceName());
     service.addMethod(
@@ -218,7 +222,10 @@ final class AgentApi {
             (request, response) -> preparation.serve(request, response, waiting, cluster.timer()));
     return (call, headers) ->
         Contexts.interceptCall(
-            Context.current().withValue(ClusterAssets.HEADERS, headers), call, headers, prepare);
+            Context.current().withValue(ClusterAssetResolver.HEADERS, headers),
+            call,
+            headers,
+            prepare);
   }
 
   private interface Blocking<Q, S> {
@@ -234,7 +241,7 @@ final class AgentApi {
     return (call, headers) ->
         ServerCalls.<Q, S>asyncUnaryCall(
                 (request, response) ->
-                    Answers.answerOn(
+                    UnaryResponses.answerOn(
                         threads, field, response, () -> method.answer(request, headers)))
             .startCall(call, headers);
   }
@@ -244,7 +251,7 @@ final class AgentApi {
     return (call, headers) ->
         ServerCalls.<Q, S>asyncUnaryCall(
                 (request, response) ->
-                    Answers.answerInTime(
+                    UnaryResponses.answerInTime(
                         waiting,
                         cluster.timer(),
                         "name",
@@ -254,20 +261,20 @@ final class AgentApi {
             .startCall(call, headers);
   }
 
-  private static <S> CompletableFuture<Nodes.Reply<S>> ownAnswer(S message) {
-    return CompletableFuture.completedFuture(new Nodes.Reply<>(message, new Metadata(), ""));
+  private static <S> CompletableFuture<NodeSelector.Reply<S>> ownAnswer(S message) {
+    return CompletableFuture.completedFuture(new NodeSelector.Reply<>(message, new Metadata(), ""));
   }
 
-  private <Q, S> CompletableFuture<Nodes.Reply<S>> answer(
+  private <Q, S> CompletableFuture<NodeSelector.Reply<S>> answer(
       MethodDescriptor<Q, S> method, Q request, Metadata received) {
     CallScope scope = CallScope.current();
-    Supplier<CompletableFuture<Nodes.Reply<S>>> online =
+    Supplier<CompletableFuture<NodeSelector.Reply<S>>> online =
         () ->
             request instanceof QueryAssetsRequest && scope.hasDefaultConsistency()
-                ? cluster.readAtLeader(method, request, Cluster.passedOn(method, received))
-                : cluster.call(method, request, Cluster.passedOn(method, received));
+                ? cluster.readAtLeader(method, request, ClusterClient.passedOn(method, received))
+                : cluster.call(method, request, ClusterClient.passedOn(method, received));
     if (request instanceof QueryAssetsRequest asked) {
-      AssetQuery query = AssetRequests.query(asked);
+      AssetQuery query = AssetRequestChecks.query(asked);
       return offline.either(
           scope,
           () ->
@@ -281,7 +288,7 @@ final class AgentApi {
                   && newest.hasNewerMatch(query, ((QueryAssetsResponse) answer).getAssets(0)));
     }
     if (request instanceof GetAssetRequest asked) {
-      String id = Fields.idOrChannel("id", asked.getId());
+      String id = FieldChecks.idOrChannel("id", asked.getId());
       return asked.getEnsureLocal()
           ? cast(ensureLocal(scope, id))
           : offline.either(
@@ -335,7 +342,7 @@ final class AgentApi {
   /**
    * With automatic builds, a query finds only available assets. Its repetition must start no build.
    */
-  private RecentAnswers.Question<QueryAssetsResponse> question(
+  private ReadResponseCache.Question<QueryAssetsResponse> question(
       QueryAssetsRequest asked, AssetQuery query) {
     QueryAssetsRequest.Builder plain = asked.toBuilder().clearBuildOptions();
     if (asked.getBuildOptions().getEnableAutoBuild()
@@ -343,7 +350,7 @@ final class AgentApi {
       plain.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE);
     }
     QueryAssetsRequest request = plain.build();
-    return new RecentAnswers.Question<>(
+    return new ReadResponseCache.Question<>(
         request,
         () -> cluster.call(AssetManagerServiceGrpc.getQueryAssetsMethod(), request, new Metadata()),
         answer ->
@@ -357,9 +364,10 @@ final class AgentApi {
                     .anyMatch(asset -> asset.getId().equals(change.getId())));
   }
 
-  private CompletableFuture<Nodes.Reply<GetAssetResponse>> ensureLocal(CallScope scope, String id) {
+  private CompletableFuture<NodeSelector.Reply<GetAssetResponse>> ensureLocal(
+      CallScope scope, String id) {
     try {
-      return Answers.inTime(
+      return UnaryResponses.inTime(
           CompletableFuture.supplyAsync(
               () -> fetched(scope, id), Context.current().fixedContextExecutor(waiting)),
           cluster.timer(),
@@ -370,12 +378,12 @@ final class AgentApi {
     }
   }
 
-  private Nodes.Reply<GetAssetResponse> fetched(CallScope scope, String id) {
+  private NodeSelector.Reply<GetAssetResponse> fetched(CallScope scope, String id) {
     Asset asset =
         secrets.permitted(Caller.current(), assets.resolve(scope, List.of(id))).get(0).asset();
     scope.doing("the bytes of the asset are being fetched to this host");
     try (LocalBlob file = files.hold(asset, Deadlines.left(Deadlines.ofCallOr(fetchTimeout)))) {
-      return new Nodes.Reply<>(
+      return new NodeSelector.Reply<>(
           GetAssetResponse.newBuilder()
               .setAsset(asset)
               .setLocalPath(file.path().toString())

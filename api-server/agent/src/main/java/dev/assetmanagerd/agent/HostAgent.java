@@ -1,26 +1,26 @@
 package dev.assetmanagerd.agent;
 
 import com.google.common.collect.Sets;
-import dev.assetmanagerd.agent.catalog.ChangeFollower;
+import dev.assetmanagerd.agent.catalog.CatalogUpdater;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
-import dev.assetmanagerd.agent.image.Reporter;
-import dev.assetmanagerd.agent.image.SnapshotReports;
-import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.image.AgentReporter;
+import dev.assetmanagerd.agent.image.CachedSnapshotReports;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.settings.AgentSettings;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.telemetry.Meters;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -42,11 +42,11 @@ public final class HostAgent {
   public static final Set<String> EARLY_HEADERS =
       Set.copyOf(Sets.union(UnaryForwarding.EXTENDED, Set.of("PrepareAssets")));
 
-  private final AssetParts assets;
-  private final VmParts vms;
-  private final ChangeFollower follower;
-  private final ClusterOrders orders;
-  private final Reporter reporter;
+  private final AgentAssetComponents assets;
+  private final AgentVmComponents vms;
+  private final CatalogUpdater follower;
+  private final HostRevocationsAndErasures orders;
+  private final AgentReporter reporter;
   private final AgentApi api;
 
   /**
@@ -58,12 +58,12 @@ public final class HostAgent {
    * @param closing receives what must be closed at the stop, in reverse order
    */
   public record Resources(
-      ChannelSecurity toNodes,
-      ChannelSecurity toPeers,
+      ConnectionSecurity toNodes,
+      ConnectionSecurity toPeers,
       Clock clock,
       String bootId,
       Map<String, String> environment,
-      Placement placement,
+      FilePlacer placement,
       SignatureCheck signatures,
       Meters meters,
       FailPoints failPoints,
@@ -91,12 +91,12 @@ public final class HostAgent {
    */
   public HostAgent(AgentSettings settings, Resources with) throws IOException {
 
-    assets = new AssetParts(settings, with);
-    vms = new VmParts(settings, with, assets);
+    assets = new AgentAssetComponents(settings, with);
+    vms = new AgentVmComponents(settings, with, assets);
     api = new AgentApi(settings, with, assets, vms);
     follower =
         with.closed(
-            new ChangeFollower(
+            new CatalogUpdater(
                 assets.cluster,
                 assets.catalog,
                 assets.newest,
@@ -104,18 +104,18 @@ public final class HostAgent {
                 assets.stateFile,
                 vms.images));
     orders =
-        new ClusterOrders(
+        new HostRevocationsAndErasures(
             settings.directory().resolve("orders"),
-            new HostErasure(
+            new ErasedVmCleanup(
                 vms.service, vms.snapshots, vms.directories, assets.catalog, assets.cache));
-    AgentStatus status = new AgentStatus(settings, assets, vms, follower, orders);
+    AgentReportBuilder status = new AgentReportBuilder(settings, assets, vms, follower, orders);
     reporter =
         with.closed(
-            new Reporter(
+            new AgentReporter(
                 assets.cluster.nodes(),
                 assets.catalog,
                 vms.images,
-                new SnapshotReports(assets.catalog, vms.images.prefetcher(), assets.cache),
+                new CachedSnapshotReports(assets.catalog, vms.images.prefetcher(), assets.cache),
                 status::report,
                 status::take));
     wakeOnChanges();

@@ -1,16 +1,16 @@
 package dev.assetmanagerd.admin;
 
+import dev.assetmanagerd.backup.BackupBlobCheck;
 import dev.assetmanagerd.backup.BackupManifest;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.backup.BadBackupException;
-import dev.assetmanagerd.backup.BlobCheck;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
-import dev.assetmanagerd.setup.Backups;
-import dev.assetmanagerd.setup.DataDirectoryLock;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.setup.node.DataDirectoryLock;
 import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -78,7 +78,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
   public Integer call() {
     try {
       NodeConfig config = configuration();
-      if (!Backups.isUrl(location) && Files.notExists(Path.of(location))) {
+      if (!BackupSetup.isUrl(location) && Files.notExists(Path.of(location))) {
         throw new Refusal(
             ExitCodes.INTERNAL,
             location + ": there is no such file; \"backup list -o wide\" shows where backups are");
@@ -118,7 +118,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
   }
 
   private void restore(NodeConfig config) throws IOException, Refusal {
-    try (InputStream in = Backups.open(config, location);
+    try (InputStream in = BackupSetup.open(config, location);
         BackupRestore restore = BackupRestore.begin(config.cluster().dataDirectory(), in)) {
       BackupManifest manifest = restore.backup().manifest();
       String clusterId = config.cluster().clusterId();
@@ -129,7 +129,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
                 .formatted(manifest.clusterId(), clusterId));
       }
       if (checkBlobs) {
-        requireBlobs(Backups.checkBlobs(config, restore.backup()));
+        requireBlobs(BackupSetup.checkBlobs(config, restore.backup()));
       }
       describe(manifest);
       if (dryRun) {
@@ -148,7 +148,7 @@ final class BackupRestoreCommand implements Callable<Integer> {
     }
   }
 
-  private void requireBlobs(BlobCheck check) throws Refusal {
+  private void requireBlobs(BackupBlobCheck check) throws Refusal {
     out().println("%d blobs looked for, %d missing".formatted(check.checked(), check.missing()));
     check.locations().forEach(missing -> out().println("missing: " + missing));
     out().flush();

@@ -2,15 +2,15 @@ package dev.assetmanagerd.admin;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.AgentConfig;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
-import dev.assetmanagerd.setup.EnvironmentOption;
-import dev.assetmanagerd.setup.NodeAccess;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.setup.SignaturePolicies;
+import dev.assetmanagerd.setup.AccessControlSetup;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.setup.host.SignaturePolicyLoader;
+import dev.assetmanagerd.setup.node.EnvironmentFileOption;
 import java.io.PrintWriter;
 import java.util.Map;
 import java.util.Optional;
@@ -39,9 +39,9 @@ final class ConfigCommand implements Runnable {
       name = "print",
       mixinStandardHelpOptions = true,
       description = "Prints the values in use and where each comes from; secrets are masked.")
-  int print(@Mixin EnvironmentOption variables) {
+  int print(@Mixin EnvironmentFileOption variables) {
     try {
-      out().print(ConfigText.print(variables.read()));
+      out().print(ConfigPrinter.print(variables.read()));
       out().flush();
       return 0;
     } catch (ConfigurationException e) {
@@ -56,20 +56,21 @@ final class ConfigCommand implements Runnable {
       description =
           "Checks the variables, the policies and the tokens. The exit code is 2 if a node"
               + " would refuse them.")
-  int check(@Mixin EnvironmentOption variables) {
+  int check(@Mixin EnvironmentFileOption variables) {
     PrintWriter err = spec.commandLine().getErr();
     try {
       Map<String, String> environment = variables.read();
-      ConfigText.withoutEffect(environment).forEach(ignored -> err.println("warning: " + ignored));
+      ConfigPrinter.withoutEffect(environment)
+          .forEach(ignored -> err.println("warning: " + ignored));
       NodeConfig config =
           AgentConfig.isIn(environment)
               ? AgentConfig.read(environment).common()
               : NodeConfig.read(environment);
       if (config.security().mode() == TlsMode.DISABLED) {
-        NodeSecurity.checkPlainText(config);
+        TlsSetup.checkPlainText(config);
       }
-      new NodeAccess(config.security().access(), Optional.empty()).close();
-      var unused = SignaturePolicies.check(config);
+      new AccessControlSetup(config.security().access(), Optional.empty()).close();
+      var unused = SignaturePolicyLoader.check(config);
       out().println("the configuration is valid");
       out().flush();
       return 0;
@@ -86,7 +87,7 @@ final class ConfigCommand implements Runnable {
       mixinStandardHelpOptions = true,
       description = "Prints the reference page of all options as Markdown.")
   int reference() {
-    out().print(ConfigText.reference());
+    out().print(ConfigPrinter.reference());
     out().flush();
     return 0;
   }

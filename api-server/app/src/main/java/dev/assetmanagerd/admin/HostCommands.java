@@ -18,7 +18,7 @@ public final class HostCommands {
 
   /** Adds the commands for backups. Some of them need no running node. */
   public static void addBackupsTo(CommandLine root) {
-    CliCommands.addBackupsTo(root, BackupReading::readFile)
+    CliCommands.addBackupsTo(root, ConfiguredBackupReader::readFile)
         .addSubcommand("restore", new BackupRestoreCommand());
   }
 }

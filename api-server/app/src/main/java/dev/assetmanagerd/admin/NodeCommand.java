@@ -3,19 +3,19 @@ package dev.assetmanagerd.admin;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
-import dev.assetmanagerd.config.JoinAs;
+import dev.assetmanagerd.config.JoinRole;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
-import dev.assetmanagerd.recovery.NoteFiles;
-import dev.assetmanagerd.recovery.StoredBackup;
-import dev.assetmanagerd.setup.BlobStores;
-import dev.assetmanagerd.setup.DataDirectoryLock;
-import dev.assetmanagerd.setup.NodeRebuild;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.setup.OpenedStore;
-import dev.assetmanagerd.setup.OwnStore;
+import dev.assetmanagerd.recovery.RecoveryRecordFiles;
+import dev.assetmanagerd.recovery.StoredBackupName;
 import dev.assetmanagerd.setup.StartException;
-import dev.assetmanagerd.storage.blob.StoreFiles;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.setup.node.BlobStores;
+import dev.assetmanagerd.setup.node.ConfiguredStoreCheck;
+import dev.assetmanagerd.setup.node.DataDirectoryLock;
+import dev.assetmanagerd.setup.node.NodeRebuild;
+import dev.assetmanagerd.setup.node.OpenedStore;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -48,12 +48,12 @@ final class NodeCommand implements Runnable {
 
   /** The roles in which a node can rejoin. */
   enum Role {
-    voter(JoinAs.VOTER),
-    listener(JoinAs.LISTENER);
+    voter(JoinRole.VOTER),
+    listener(JoinRole.LISTENER);
 
-    private final JoinAs as;
+    private final JoinRole as;
 
-    Role(JoinAs as) {
+    Role(JoinRole as) {
       this.as = as;
     }
   }
@@ -102,7 +102,7 @@ final class NodeCommand implements Runnable {
       return ExitCodes.USAGE;
     }
     try (DataDirectoryLock lock = DataDirectoryLock.take(config);
-        NodeSecurity security = NodeSecurity.open(config)) {
+        TlsSetup security = TlsSetup.open(config)) {
       lock.requireHeld();
       new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), out()::println)
           .run(
@@ -144,11 +144,12 @@ final class NodeCommand implements Runnable {
 
   private boolean checkStore(NodeConfig config, boolean own) throws IOException, StartException {
     try (OpenedStore store = BlobStores.openForReading(config)) {
-      StoreFiles files = store.blobs().files();
-      Optional<String> owner = new NoteFiles(files).owner().map("the store belongs to "::concat);
-      Optional<String> objection = own ? OwnStore.mismatch(config) : owner;
+      StoreMetadataFiles files = store.blobs().files();
+      Optional<String> owner =
+          new RecoveryRecordFiles(files).owner().map("the store belongs to "::concat);
+      Optional<String> objection = own ? ConfiguredStoreCheck.mismatch(config) : owner;
       out().println(objection.or(() -> owner).orElse("no cluster has marked the store"));
-      for (StoredBackup backup : StoredBackup.list(files)) {
+      for (StoredBackupName backup : StoredBackupName.list(files)) {
         out()
             .println(
                 "backup: "

@@ -3,11 +3,11 @@ package dev.assetmanagerd.dev;
 import com.google.common.base.Ascii;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.doctor.NodeChecks;
 import dev.assetmanagerd.process.StopSignals;
 import dev.assetmanagerd.registry.FormatLevels;
+import dev.assetmanagerd.text.CheckResult;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -172,7 +172,7 @@ public final class DevCommand implements Callable<Integer> {
     if (notReady.isEmpty()) {
       int level = running.awaitFormatLevel();
       if (level > 0 && level < FormatLevels.HIGHEST) {
-        Finding behind = NodeChecks.formatLevel(level, FormatLevels.HIGHEST);
+        CheckResult behind = NodeChecks.formatLevel(level, FormatLevels.HIGHEST);
         out().printf("warning: %s; %s%n", behind.found(), behind.advice());
       }
       welcome(running, Duration.ofNanos(System.nanoTime() - start));

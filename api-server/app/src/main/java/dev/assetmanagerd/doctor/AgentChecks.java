@@ -6,19 +6,19 @@ import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.WebClient;
-import dev.assetmanagerd.agent.catalog.StateFile;
-import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.agent.catalog.CatalogStateFile;
 import dev.assetmanagerd.agent.v1.AgentState;
-import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
 import dev.assetmanagerd.doctor.Doctor.Check;
 import dev.assetmanagerd.rootfs.Ext4Writer;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.settings.AgentSettings;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.text.CheckResult;
+import dev.assetmanagerd.tls.NodeCertificateNames;
 import dev.assetmanagerd.tls.TlsIdentity;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -40,13 +40,13 @@ final class AgentChecks {
   private final AgentConfig agent;
   private final AgentSettings settings;
   private final NodeConfig config;
-  private final Optional<NodeSecurity> security;
+  private final Optional<TlsSetup> security;
   private final Clock clock;
 
   /**
    * @param security of the agent; empty if it could not be opened
    */
-  AgentChecks(AgentConfig agent, Optional<NodeSecurity> security, Clock clock) {
+  AgentChecks(AgentConfig agent, Optional<TlsSetup> security, Clock clock) {
     this.agent = agent;
     this.settings = agent.settings();
     this.config = agent.common();
@@ -55,17 +55,17 @@ final class AgentChecks {
   }
 
   /** Checks a certificate that could be opened, so it is not a node's. Only nodes know its role. */
-  static Finding tls(NodeConfig config, NodeSecurity security, Instant now) {
+  static CheckResult tls(NodeConfig config, TlsSetup security, Instant now) {
     Optional<TlsIdentity> identity = security.identity();
     if (identity.isEmpty()) {
-      return Finding.warning(
+      return CheckResult.warning(
           "tls", "disabled", "set TLS_MODE, unless only trusted callers can reach this agent");
     }
     String host = config.api().host();
     if (config.security().mode() == TlsMode.FILE
         && !List.of("0.0.0.0", "::").contains(host)
-        && !PeerNames.isFor(identity.get().certificate(), host)) {
-      return Finding.warning(
+        && !NodeCertificateNames.isFor(identity.get().certificate(), host)) {
+      return CheckResult.warning(
           "tls",
           "the certificate is not for %s, where the agent takes calls".formatted(host),
           "get a certificate with this alternative name, unless all callers use another name");
@@ -73,8 +73,8 @@ final class AgentChecks {
     return NodeChecks.expiry(identity.get(), now);
   }
 
-  List<Finding> examine(Doctor doctor) {
-    List<Finding> all =
+  List<CheckResult> examine(Doctor doctor) {
+    List<CheckResult> all =
         new ArrayList<>(
             doctor.examine(
                 List.of(
@@ -82,7 +82,7 @@ final class AgentChecks {
                     new Check("disk-space", () -> HostChecks.space(config)),
                     new Check("clock", HostChecks::clock),
                     new Check("java", HostChecks::java),
-                    new Check(DependentUnits.CHECK, DependentUnits::ofAgent),
+                    new Check(DependentSystemdUnits.CHECK, DependentSystemdUnits::ofAgent),
                     new Check("state-file", this::stateFile),
                     new Check("cache", this::cache),
                     new Check("placement", () -> StoreChecks.placement(config)),
@@ -92,18 +92,18 @@ final class AgentChecks {
     return all;
   }
 
-  static Finding emptyDisks(boolean hasMke2fs) {
+  static CheckResult emptyDisks(boolean hasMke2fs) {
     return hasMke2fs
-        ? Finding.ok("empty-disks", "mke2fs is installed")
-        : Finding.warning(
+        ? CheckResult.ok("empty-disks", "mke2fs is installed")
+        : CheckResult.warning(
             "empty-disks",
             "mke2fs is missing, so sets with an empty disk cannot be prepared here",
             "install the package e2fsprogs");
   }
 
-  private Finding stateFile() throws IOException {
+  private CheckResult stateFile() throws IOException {
     String name = "state-file";
-    Optional<Finding> unwritable = unwritable(name, "AGENT_DIR", settings.directory());
+    Optional<CheckResult> unwritable = unwritable(name, "AGENT_DIR", settings.directory());
     if (unwritable.isPresent()) {
       return unwritable.get();
     }
@@ -112,49 +112,50 @@ final class AgentChecks {
     Path file = settings.directory().resolve("state");
     Optional<AgentState> state;
     try {
-      state = new StateFile(settings.directory(), settings.clusterId(), clock).read();
+      state = new CatalogStateFile(settings.directory(), settings.clusterId(), clock).read();
     } catch (AccessDeniedException e) {
-      return Finding.problem(name, file + " cannot be read", "make the agent's user its owner");
+      return CheckResult.problem(name, file + " cannot be read", "make the agent's user its owner");
     } catch (IOException e) {
-      return Finding.warning(
+      return CheckResult.warning(
           name, String.valueOf(e.getMessage()), "check the disk and CLUSTER_ID; " + relearn);
     }
     if (state.isEmpty()) {
-      return Finding.warning(name, file + " does not exist", "start the agent; " + relearn);
+      return CheckResult.warning(name, file + " does not exist", "start the agent; " + relearn);
     }
     Duration age = Duration.between(Files.getLastModifiedTime(file).toInstant(), clock.instant());
     String found =
         "%d assets and %d channels, as of %s ago"
             .formatted(
-                state.get().getAssetsCount(), state.get().getChannelsCount(), Table.span(age));
+                state.get().getAssetsCount(), state.get().getChannelsCount(), TextTable.span(age));
     return settings.offlineStarts().isZero() || age.compareTo(settings.offlineStarts()) <= 0
-        ? Finding.ok(name, found)
-        : Finding.warning(name, found, "that is longer than OFFLINE_STARTS; " + relearn);
+        ? CheckResult.ok(name, found)
+        : CheckResult.warning(name, found, "that is longer than OFFLINE_STARTS; " + relearn);
   }
 
-  private Finding cache() throws IOException {
+  private CheckResult cache() throws IOException {
     Path directory = settings.cache().directory();
-    Optional<Finding> unwritable = unwritable("cache", "CACHE_DIR", directory);
+    Optional<CheckResult> unwritable = unwritable("cache", "CACHE_DIR", directory);
     if (unwritable.isPresent()) {
       return unwritable.get();
     }
     long limit = settings.cache().maxBytes();
     long disk = Files.getFileStore(HostChecks.existing(directory)).getTotalSpace();
     String found =
-        "%s may take %s of a disk of %s".formatted(directory, Table.size(limit), Table.size(disk));
+        "%s may take %s of a disk of %s"
+            .formatted(directory, TextTable.size(limit), TextTable.size(disk));
     return limit <= disk
-        ? Finding.ok("cache", found)
-        : Finding.warning(
+        ? CheckResult.ok("cache", found)
+        : CheckResult.warning(
             "cache", found, "lower MAX_CACHE_SIZE, or move CACHE_DIR to a larger disk");
   }
 
   /** A directory that is missing is no problem, because the service may create it. */
-  private static Optional<Finding> unwritable(String name, String option, Path directory) {
+  private static Optional<CheckResult> unwritable(String name, String option, Path directory) {
     return Files.notExists(directory)
             || (Files.isDirectory(directory) && Files.isWritable(directory))
         ? Optional.empty()
         : Optional.of(
-            Finding.problem(
+            CheckResult.problem(
                 name,
                 "%s (%s) is not a directory that this user can write to"
                     .formatted(option, directory),
@@ -162,8 +163,8 @@ final class AgentChecks {
   }
 
   /** Checks that the ports are free, or used by the agent itself. */
-  private Finding ports() throws InterruptedException {
-    boolean bySystemd = DependentUnits.isActive(DependentUnits.AGENT_SOCKET);
+  private CheckResult ports() throws InterruptedException {
+    boolean bySystemd = DependentSystemdUnits.isActive(DependentSystemdUnits.AGENT_SOCKET);
     List<HostPort> own =
         Stream.of(
                 Optional.of(config.api()).filter(api -> !bySystemd),
@@ -173,26 +174,26 @@ final class AgentChecks {
             .toList();
     List<String> taken = own.stream().flatMap(port -> NodeChecks.unusable(port).stream()).toList();
     if (taken.isEmpty()) {
-      return Finding.ok(
+      return CheckResult.ok(
           "ports", "free: " + own + (bySystemd ? "; systemd holds the socket for calls" : ""));
     }
     // A call to systemd's socket would start an agent that is stopped.
     Optional<JsonObject> health =
         config.metrics().isEmpty()
                 && bySystemd
-                && !DependentUnits.isActive(DependentUnits.AGENT_SERVICE)
+                && !DependentSystemdUnits.isActive(DependentSystemdUnits.AGENT_SERVICE)
             ? Optional.empty()
             : health();
     if (health.isEmpty()) {
-      return Finding.problem(
+      return CheckResult.problem(
           "ports",
           String.join(", ", taken) + ", and this agent does not answer",
           "check which process uses them (ss -ltnp), and that this host has the address");
     }
     String found = settings.hostId() + " runs and uses them";
     return health.get().get("ready").getAsBoolean()
-        ? Finding.ok("ports", found)
-        : Finding.problem(
+        ? CheckResult.ok("ports", found)
+        : CheckResult.problem(
             "ports",
             found
                 + ", but is not ready: "
@@ -205,7 +206,7 @@ final class AgentChecks {
     boolean plain = config.metrics().isPresent() || config.security().mode() == TlsMode.DISABLED;
     String url = (plain ? "h1c://" : "https://") + config.metrics().orElse(config.api());
     try (ClientFactory factory =
-        security.map(NodeSecurity::toServices).orElseGet(() -> ClientFactory.builder().build())) {
+        security.map(TlsSetup::toServices).orElseGet(() -> ClientFactory.builder().build())) {
       WebClient client =
           WebClient.builder(url).factory(factory).responseTimeout(ANSWER_TIMEOUT).build();
       return Optional.of(

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.doctor;
 
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.text.CheckResult;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +27,7 @@ final class Doctor implements AutoCloseable {
    *
    * @param name names the finding if the check fails or hangs
    */
-  record Check(String name, Callable<Finding> work) {}
+  record Check(String name, Callable<CheckResult> work) {}
 
   /**
    * @param timeout how long one call may take, however many checks it runs
@@ -37,40 +37,40 @@ final class Doctor implements AutoCloseable {
   }
 
   /** Runs one check alone, so that others do not disturb it. */
-  Finding examine(Check check) {
+  CheckResult examine(Check check) {
     return examine(List.of(check)).get(0);
   }
 
   /** Runs checks in parallel, and returns their findings in the same order. */
-  List<Finding> examine(List<Check> checks) {
+  List<CheckResult> examine(List<Check> checks) {
     long end = System.nanoTime() + timeout.toNanos();
-    List<Future<Finding>> begun =
+    List<Future<CheckResult>> begun =
         checks.stream().map(check -> threads.submit(check.work())).toList();
-    List<Finding> findings = new ArrayList<>();
+    List<CheckResult> findings = new ArrayList<>();
     for (int i = 0; i < checks.size(); i++) {
       findings.add(await(checks.get(i).name(), begun.get(i), end));
     }
     return findings;
   }
 
-  private Finding await(String name, Future<Finding> work, long end) {
+  private CheckResult await(String name, Future<CheckResult> work, long end) {
     try {
       return work.get(Math.max(0, end - System.nanoTime()), TimeUnit.NANOSECONDS);
     } catch (TimeoutException e) {
       work.cancel(true);
-      return Finding.problem(
+      return CheckResult.problem(
           name,
           "the check did not finish within %d s".formatted(timeout.toSeconds()),
           "look for a disk, a mount or a server that hangs");
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
-      return Finding.problem(
+      return CheckResult.problem(
           name,
           cause instanceof StartException ? String.valueOf(cause.getMessage()) : cause.toString(),
           "the check failed; fix this error and run it again");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      return Finding.problem(name, "interrupted", "run it again");
+      return CheckResult.problem(name, "interrupted", "run it again");
     }
   }
 

@@ -1,18 +1,18 @@
 package dev.assetmanagerd.doctor;
 
+import dev.assetmanagerd.cli.base.CheckResults;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.cli.base.Findings;
 import dev.assetmanagerd.config.AgentConfig;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.doctor.Doctor.Check;
-import dev.assetmanagerd.setup.EnvironmentOption;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.setup.OldData;
-import dev.assetmanagerd.setup.SignaturePolicies;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.setup.host.SignaturePolicyLoader;
+import dev.assetmanagerd.setup.node.EnvironmentFileOption;
+import dev.assetmanagerd.setup.node.OldDatabaseDetector;
+import dev.assetmanagerd.text.CheckResult;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -64,7 +64,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
   @Spec private CommandSpec spec = CommandSpec.create();
 
-  @Mixin private EnvironmentOption variables = new EnvironmentOption();
+  @Mixin private EnvironmentFileOption variables = new EnvironmentFileOption();
 
   @Option(
       names = {"-o", "--output"},
@@ -77,9 +77,9 @@ public final class DoctorCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    if (variables.isEmpty() && DependentUnits.hasSystemd()) {
-      HostServices services = new HostServices(HostServices::run);
-      List<ServiceUnit> units = services.find();
+    if (variables.isEmpty() && DependentSystemdUnits.hasSystemd()) {
+      HostSystemdServices services = new HostSystemdServices(HostSystemdServices::run);
+      List<SystemdUnit> units = services.find();
       if (!units.isEmpty()) {
         if ("root".equals(System.getProperty("user.name"))) {
           return services.examine(units, output == Output.json, spec.commandLine().getOut());
@@ -94,7 +94,7 @@ public final class DoctorCommand implements Callable<Integer> {
   }
 
   private int examineVariables() {
-    Findings findings;
+    CheckResults findings;
     try {
       Map<String, String> environment = variables.read();
       Optional<AgentConfig> agent =
@@ -125,21 +125,22 @@ public final class DoctorCommand implements Callable<Integer> {
     return System.getProperty(NODE_JVM, "") + " " + environment.getOrDefault(JAVA_OPTIONS, "");
   }
 
-  private Findings examine(
+  private CheckResults examine(
       NodeConfig config, Optional<AgentConfig> agent, Map<String, String> environment) {
-    AtomicReference<@Nullable NodeSecurity> opened = new AtomicReference<>();
+    AtomicReference<@Nullable TlsSetup> opened = new AtomicReference<>();
     try (Doctor doctor = new Doctor(TIMEOUT)) {
-      List<Finding> all = new ArrayList<>();
-      List<String> ignored = ConfigText.withoutEffect(environment);
+      List<CheckResult> all = new ArrayList<>();
+      List<String> ignored = ConfigPrinter.withoutEffect(environment);
       if (!ignored.isEmpty()) {
-        all.add(Finding.warning("variables", String.join("; ", ignored), "correct or remove them"));
+        all.add(
+            CheckResult.warning("variables", String.join("; ", ignored), "correct or remove them"));
       }
       if (agent.isEmpty()) {
-        OldData.notice(config)
+        OldDatabaseDetector.notice(config)
             .ifPresent(
                 notice ->
                     all.add(
-                        Finding.warning(
+                        CheckResult.warning(
                             "old-data",
                             "a single-node daemon's database is here; rename it after its import",
                             notice)));
@@ -147,9 +148,9 @@ public final class DoctorCommand implements Callable<Integer> {
       }
       all.add(doctor.examine(new Check("tls", () -> tls(config, opened))));
       if (config.rollouts().signaturePolicy().isPresent()) {
-        all.add(doctor.examine(new Check("signatures", () -> SignaturePolicies.check(config))));
+        all.add(doctor.examine(new Check("signatures", () -> SignaturePolicyLoader.check(config))));
       }
-      Optional<NodeSecurity> tls = Optional.ofNullable(opened.get());
+      Optional<TlsSetup> tls = Optional.ofNullable(opened.get());
       all.add(doctor.examine(new Check("vm-access", () -> VmChecks.access(config, tls))));
       if (agent.isPresent()) {
         all.addAll(new AgentChecks(agent.get(), tls, clock).examine(doctor));
@@ -166,9 +167,9 @@ public final class DoctorCommand implements Callable<Integer> {
                         doctor.examine(
                             new Check(StoreChecks.NEXT_STORE, () -> StoreChecks.nextStore(next)))));
       }
-      return new Findings(all);
+      return new CheckResults(all);
     } finally {
-      NodeSecurity security = opened.get();
+      TlsSetup security = opened.get();
       if (security != null) {
         security.close();
       }
@@ -184,7 +185,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 new Check("clock", HostChecks::clock),
                 new Check("java", HostChecks::java),
                 new Check("memory", () -> HostChecks.memory(jvmArguments)),
-                new Check(DependentUnits.CHECK, DependentUnits::ofNode),
+                new Check(DependentSystemdUnits.CHECK, DependentSystemdUnits::ofNode),
                 new Check("builder", () -> HostChecks.builder(config)),
                 new Check("blob-store", () -> StoreChecks.store(config)),
                 new Check("placement", () -> StoreChecks.placement(config)),
@@ -194,13 +195,13 @@ public final class DoctorCommand implements Callable<Integer> {
         .toList();
   }
 
-  private Finding tls(NodeConfig config, AtomicReference<@Nullable NodeSecurity> opened)
+  private CheckResult tls(NodeConfig config, AtomicReference<@Nullable TlsSetup> opened)
       throws StartException {
-    Optional<String> noAgent = NodeSecurity.missingAgent(config.security());
+    Optional<String> noAgent = TlsSetup.missingAgent(config.security());
     if (noAgent.isPresent()) {
-      return Finding.problem("tls", "the SPIFFE socket does not exist", noAgent.get());
+      return CheckResult.problem("tls", "the SPIFFE socket does not exist", noAgent.get());
     }
-    NodeSecurity security = NodeSecurity.open(config, TIMEOUT.dividedBy(2));
+    TlsSetup security = TlsSetup.open(config, TIMEOUT.dividedBy(2));
     opened.set(security);
     return config.isOfAgent()
         ? AgentChecks.tls(config, security, clock.instant())

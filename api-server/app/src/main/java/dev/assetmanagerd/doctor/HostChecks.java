@@ -1,15 +1,15 @@
 package dev.assetmanagerd.doctor;
 
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
-import dev.assetmanagerd.process.KernelClock;
-import dev.assetmanagerd.pull.Busybox;
-import dev.assetmanagerd.pull.PullSettings;
+import dev.assetmanagerd.process.ClockSyncStatus;
+import dev.assetmanagerd.pull.BusyboxFinder;
 import dev.assetmanagerd.rootfs.Ext4Writer;
+import dev.assetmanagerd.settings.PullSettings;
 import dev.assetmanagerd.storage.file.DiskStat;
+import dev.assetmanagerd.text.CheckResult;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
@@ -68,20 +68,20 @@ final class HostChecks {
   }
 
   /** Warns if another user owns the data: the permissions of that user matter. */
-  static Finding user(NodeConfig config) throws IOException {
+  static CheckResult user(NodeConfig config) throws IOException {
     Path directory = dataDirectory(config);
     String option = config.isOfAgent() ? "AGENT_DIR" : "DATA_DIR";
     String self = String.valueOf(System.getProperty("user.name"));
     if (!Files.isDirectory(directory)) {
-      return Finding.warning(
+      return CheckResult.warning(
           "user",
           "%s (%s) does not exist; the current user is %s".formatted(option, directory, self),
           "the %s creates it at its start, if it has permission".formatted(server(config)));
     }
     String owner = Files.getOwner(directory).getName();
     return owner.equals(self)
-        ? Finding.ok("user", self)
-        : Finding.warning(
+        ? CheckResult.ok("user", self)
+        : CheckResult.warning(
             "user",
             "the current user is %s, but %s (%s) belongs to %s"
                 .formatted(self, option, directory, owner),
@@ -91,7 +91,7 @@ final class HostChecks {
   /**
    * Writes like the Raft log, since every change waits for such a write on a majority of the nodes.
    */
-  static Finding syncLatency(NodeConfig config) throws IOException {
+  static CheckResult syncLatency(NodeConfig config) throws IOException {
     Path directory = existing(config.cluster().dataDirectory());
     double[] millis = syncedWrites(directory);
     double median = millis[millis.length / 2];
@@ -105,13 +105,13 @@ final class HostChecks {
             millis.length,
             directory);
     if (median <= MEDIAN_MILLIS_MAX && p99 <= P99_MILLIS_MAX) {
-      return Finding.ok("disk-sync", found);
+      return CheckResult.ok("disk-sync", found);
     }
     String advice =
         "p50 above 10 ms or p99 above 50 ms slows all writes; put DATA_DIR on a local SSD";
     return p99 <= P99_MILLIS_BAD
-        ? Finding.warning("disk-sync", found, advice)
-        : Finding.problem("disk-sync", found, advice);
+        ? CheckResult.warning("disk-sync", found, advice)
+        : CheckResult.problem("disk-sync", found, advice);
   }
 
   /** Deletes the file before it writes to it, so that the file cannot stay behind. */
@@ -134,7 +134,7 @@ final class HostChecks {
     }
   }
 
-  static Finding space(NodeConfig config) throws IOException {
+  static CheckResult space(NodeConfig config) throws IOException {
     List<String> found = new ArrayList<>();
     double least = 1;
     for (Path directory : directories(config)) {
@@ -161,11 +161,11 @@ final class HostChecks {
     String text = String.join(", ", found);
     String advice = "free some space, or move the directory to a larger disk";
     if (least >= FREE_LOW) {
-      return Finding.ok("disk-space", text);
+      return CheckResult.ok("disk-space", text);
     }
     return least >= FREE_BAD
-        ? Finding.warning("disk-space", text, advice)
-        : Finding.problem("disk-space", text, advice);
+        ? CheckResult.warning("disk-space", text, advice)
+        : CheckResult.problem("disk-space", text, advice);
   }
 
   private static List<Path> directories(NodeConfig config) {
@@ -176,35 +176,35 @@ final class HostChecks {
         .toList();
   }
 
-  static Finding clock() {
-    Optional<KernelClock> clock = KernelClock.ask();
+  static CheckResult clock() {
+    Optional<ClockSyncStatus> clock = ClockSyncStatus.ask();
     if (clock.isEmpty()) {
-      return Finding.warning(
+      return CheckResult.warning(
           "clock", "the kernel does not say whether the clock is synchronised", "see timedatectl");
     }
     return clock.get().synchronised()
-        ? Finding.ok(
+        ? CheckResult.ok(
             "clock", "synchronised, within %d ms".formatted(clock.get().error().toMillis()))
-        : Finding.warning(
+        : CheckResult.warning(
             "clock",
             "not synchronised",
             "run chrony or systemd-timesyncd; certificates and S3 need the right time");
   }
 
-  static Finding java() {
+  static CheckResult java() {
     Runtime.Version version = Runtime.version();
     return version.feature() >= JAVA_MIN
-        ? Finding.ok("java", version.toString())
-        : Finding.problem("java", version.toString(), "install version 17 or newer");
+        ? CheckResult.ok("java", version.toString())
+        : CheckResult.problem("java", version.toString(), "install version 17 or newer");
   }
 
   /**
    * @param arguments the JVM arguments of the node
    */
-  static Finding memory(String arguments) throws IOException {
+  static CheckResult memory(String arguments) throws IOException {
     Optional<Long> heap = last(HEAP, arguments);
     if (heap.isEmpty()) {
-      return Finding.warning(
+      return CheckResult.warning(
           "memory", "the node's -Xmx is not known", "run this with the launcher, assetmanagerd");
     }
     long needed = heap.get() + last(BUFFERS, arguments).orElse(heap.get()) + BESIDE_HEAP;
@@ -213,8 +213,8 @@ final class HostChecks {
         "a node may take %d MiB (-Xmx %d MiB); the limit is %d MiB"
             .formatted(needed / MIB, heap.get() / MIB, limit / MIB);
     return needed <= limit
-        ? Finding.ok("memory", found)
-        : Finding.problem(
+        ? CheckResult.ok("memory", found)
+        : CheckResult.problem(
             "memory",
             found,
             "the kernel would kill it: raise the limit, or lower -Xmx in ASSETMANAGERD_JAVA_OPTS");
@@ -258,30 +258,30 @@ final class HostChecks {
   }
 
   /** Any node may become the leader, and build images. */
-  static Finding builder(NodeConfig config) {
+  static CheckResult builder(NodeConfig config) {
     Optional<String> missing = Ext4Writer.problem();
     PullSettings pulls = PullOptions.read(config);
     if (missing.isEmpty()
         && pulls.init()
         && pulls.busyboxes().isEmpty()
-        && !Busybox.isInstalled()) {
+        && !BusyboxFinder.isInstalled()) {
       missing = Optional.of("BUILDER_INIT needs the package busybox-static, or BUILDER_BUSYBOX");
     }
     boolean noHosts = !pulls.anyHost() && pulls.web().hosts().isEmpty();
     if (noHosts) {
       return config.builderd().builtIn()
-          ? Finding.problem(
+          ? CheckResult.problem(
               "builder",
               "the built-in builder is not allowed to reach any container registry",
               "set PULL_HOSTS")
-          : Finding.ok("builder", "no host is allowed for pulls");
+          : CheckResult.ok("builder", "no host is allowed for pulls");
     }
     if (missing.isEmpty()) {
-      return Finding.ok("builder", "mke2fs and debugfs are installed");
+      return CheckResult.ok("builder", "mke2fs and debugfs are installed");
     }
-    return new Finding(
+    return new CheckResult(
         "builder",
-        config.builderd().builtIn() ? Finding.Result.problem : Finding.Result.warning,
+        config.builderd().builtIn() ? CheckResult.Result.problem : CheckResult.Result.warning,
         "container images cannot be built",
         missing.get());
   }

@@ -1,13 +1,13 @@
 package dev.assetmanagerd.doctor;
 
-import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.config.ClusterMember;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
 import dev.assetmanagerd.node.v1.Foundation;
-import dev.assetmanagerd.setup.NodeSecurity;
-import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.text.CheckResult;
+import dev.assetmanagerd.tls.NodeCertificateNames;
 import dev.assetmanagerd.tls.TlsIdentity;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -35,35 +35,35 @@ public final class NodeChecks {
   private static final Duration CLOCKS_APART_BAD = Duration.ofMinutes(1);
 
   private final NodeConfig config;
-  private final Optional<NodeSecurity> security;
+  private final Optional<TlsSetup> security;
   private final Clock clock;
 
   /**
    * @param security of the node; empty if it could not be opened
    */
-  NodeChecks(NodeConfig config, Optional<NodeSecurity> security, Clock clock) {
+  NodeChecks(NodeConfig config, Optional<TlsSetup> security, Clock clock) {
     this.config = config;
     this.security = security;
     this.clock = clock;
   }
 
   /** Checks certificates that could be opened, so they are readable and fit their keys. */
-  static Finding tls(NodeConfig config, NodeSecurity security, Instant now) {
+  static CheckResult tls(NodeConfig config, TlsSetup security, Instant now) {
     Optional<TlsIdentity> identity = security.identity();
     if (identity.isEmpty()) {
-      return Finding.warning(
+      return CheckResult.warning(
           "tls", "disabled", "set TLS_MODE, unless only trusted callers can reach this node");
     }
     Optional<String> objection = security.objection();
     if (objection.isPresent()) {
-      return Finding.problem(
+      return CheckResult.problem(
           "tls",
           "other nodes refuse this node's certificate: " + objection.get(),
           "get a certificate from an authority that they trust, with a name from TLS_PEER_NAMES");
     }
     List<String> unnamed = unnamed(config, identity.get());
     if (!unnamed.isEmpty()) {
-      return Finding.problem(
+      return CheckResult.problem(
           "tls",
           "the certificate is not for %s, where others call this node"
               .formatted(String.join(" and ", unnamed)),
@@ -80,13 +80,13 @@ public final class NodeChecks {
     return config.security().mode() == TlsMode.FILE
         ? Stream.of(config.self().api().host(), config.self().raft().host())
             .distinct()
-            .filter(host -> !PeerNames.isFor(identity.certificate(), host))
+            .filter(host -> !NodeCertificateNames.isFor(identity.certificate(), host))
             .toList()
         : List.of();
   }
 
   /** Warns when the alert for expiring certificates does. */
-  static Finding expiry(TlsIdentity identity, Instant now) {
+  static CheckResult expiry(TlsIdentity identity, Instant now) {
     Duration left = Duration.between(now, identity.expiry());
     Duration quarter = identity.lifetime().dividedBy(4);
     String found =
@@ -95,25 +95,27 @@ public final class NodeChecks {
                 identity,
                 left.toDays() > 1 ? left.toDays() + " days" : left.toMinutes() + " minutes");
     return left.compareTo(quarter.compareTo(RENEWAL_MAX) < 0 ? quarter : RENEWAL_MAX) >= 0
-        ? Finding.ok("tls", found)
-        : Finding.warning("tls", found, "its renewal is overdue; check the tool that renews it");
+        ? CheckResult.ok("tls", found)
+        : CheckResult.warning(
+            "tls", found, "its renewal is overdue; check the tool that renews it");
   }
 
   /** Checks that the node's ports are free, or used by the node itself. */
-  Finding ports() {
+  CheckResult ports() {
     List<HostPort> own = new ArrayList<>();
     own.add(config.api());
     own.add(new HostPort(config.cluster().raftAddress(), config.self().raft().port()));
     config.metrics().ifPresent(own::add);
     List<String> taken = own.stream().flatMap(port -> unusable(port).stream()).toList();
     if (taken.isEmpty()) {
-      return Finding.ok("ports", "free; the node is not running: " + own);
+      return CheckResult.ok("ports", "free; the node is not running: " + own);
     }
     Optional<Foundation> self =
-        security.flatMap(ours -> NodeAnswer.ask(config.self().api(), ours.toNodes(), clock).node());
+        security.flatMap(
+            ours -> NodeProbeResult.ask(config.self().api(), ours.toNodes(), clock).node());
     return self.filter(this::isThisNode).isPresent()
-        ? Finding.ok("ports", "%s runs and uses them".formatted(config.cluster().nodeId()))
-        : Finding.problem(
+        ? CheckResult.ok("ports", "%s runs and uses them".formatted(config.cluster().nodeId()))
+        : CheckResult.problem(
             "ports",
             String.join(", ", taken) + ", and this node does not answer",
             "check which process uses them (ss -ltnp), and that this host has the address");
@@ -134,21 +136,21 @@ public final class NodeChecks {
   }
 
   /** Warns if the running node's cluster does not use all that its program offers. */
-  Finding formatLevel() {
+  CheckResult formatLevel() {
     return security
-        .flatMap(ours -> NodeAnswer.status(config.self().api(), ours.toNodes()))
+        .flatMap(ours -> NodeProbeResult.status(config.self().api(), ours.toNodes()))
         .map(node -> formatLevel(node.getFormatLevel(), node.getFormatLevelMax()))
-        .orElse(Finding.ok("format-level", "not checked, because the node does not answer"));
+        .orElse(CheckResult.ok("format-level", "not checked, because the node does not answer"));
   }
 
-  public static Finding formatLevel(int level, int highest) {
+  public static CheckResult formatLevel(int level, int highest) {
     return level < highest
-        ? Finding.warning(
+        ? CheckResult.warning(
             "format-level",
             "the cluster is at format level %d of %d, so newer features are off"
                 .formatted(level, highest),
             "when all nodes run this version, run \"assetmanagerd cluster upgrade\"")
-        : Finding.ok("format-level", Integer.toString(level));
+        : CheckResult.ok("format-level", Integer.toString(level));
   }
 
   /** Returns a check for each other node that the configuration names. */
@@ -170,24 +172,24 @@ public final class NodeChecks {
     return checks;
   }
 
-  private Finding other(String name, HostPort api, Optional<HostPort> raft) {
+  private CheckResult other(String name, HostPort api, Optional<HostPort> raft) {
     Optional<String> noApi = unreachable(api);
     Optional<String> noRaft = raft.flatMap(NodeChecks::unreachable);
     if (noApi.isPresent()) {
       return noRaft.isPresent() || raft.isEmpty()
-          ? Finding.warning(
+          ? CheckResult.warning(
               name, noApi.get(), "start it; if it is running, check firewalls and routes")
-          : Finding.problem(
+          : CheckResult.problem(
               name,
               "%s, but %s can be reached".formatted(noApi.get(), raft.get()),
               "let this host reach both ports");
     }
     if (security.isEmpty()) {
-      return Finding.warning(name, api + " can be reached", "further checks need working TLS");
+      return CheckResult.warning(name, api + " can be reached", "further checks need working TLS");
     }
-    NodeAnswer answer = NodeAnswer.ask(api, security.get().toNodes(), clock);
+    NodeProbeResult answer = NodeProbeResult.ask(api, security.get().toNodes(), clock);
     if (answer.node().isEmpty()) {
-      return Finding.problem(
+      return CheckResult.problem(
           name,
           api + ": " + answer.error(),
           "see its log; the nodes must accept each other's certificates");
@@ -195,16 +197,16 @@ public final class NodeChecks {
     return evaluate(name, api, answer.node().get(), noRaft, answer.behind());
   }
 
-  private Finding evaluate(
+  private CheckResult evaluate(
       String name, HostPort api, Foundation node, Optional<String> noRaft, Duration behind) {
     if (!node.getClusterId().equals(config.cluster().clusterId())) {
-      return Finding.problem(
+      return CheckResult.problem(
           name,
           "%s is a node of cluster \"%s\"".formatted(api, node.getClusterId()),
           "compare CLUSTER_ID and CLUSTER_PEERS on both hosts");
     }
     if (noRaft.isPresent() && node.getState() == Foundation.State.STATE_BEGUN) {
-      return Finding.problem(
+      return CheckResult.problem(
           name,
           "%s, but %s can be reached".formatted(noRaft.get(), api),
           "let this host reach both ports");
@@ -212,15 +214,15 @@ public final class NodeChecks {
     return clocks(name, api, behind);
   }
 
-  private static Finding clocks(String name, HostPort api, Duration behind) {
+  private static CheckResult clocks(String name, HostPort api, Duration behind) {
     String found = "%s answers; its clock is %s".formatted(api, clocks(behind));
     String advice = "check the time synchronisation of both hosts";
     if (behind.abs().compareTo(CLOCKS_APART_MAX) <= 0) {
-      return Finding.ok(name, found);
+      return CheckResult.ok(name, found);
     }
     return behind.abs().compareTo(CLOCKS_APART_BAD) < 0
-        ? Finding.warning(name, found, advice)
-        : Finding.problem(name, found, advice);
+        ? CheckResult.warning(name, found, advice)
+        : CheckResult.problem(name, found, advice);
   }
 
   private static String clocks(Duration behind) {

@@ -3,8 +3,7 @@ package dev.assetmanagerd.doctor;
 import dev.assetmanagerd.access.AccessPolicy;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
-import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
@@ -12,11 +11,12 @@ import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.BackupOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.setup.Backups;
-import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.text.CheckResult;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.NodeTls;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
@@ -35,23 +35,23 @@ final class VmChecks {
 
   private VmChecks() {}
 
-  static Finding backups(NodeConfig config) {
-    if (Backups.areInStore(config)) {
-      return Finding.ok("backups", "in the blob store, after changes to images or channels");
+  static CheckResult backups(NodeConfig config) {
+    if (BackupSetup.areInStore(config)) {
+      return CheckResult.ok("backups", "in the blob store, after changes to images or channels");
     }
     return config.values().find(BackupOptions.BACKUP_LOCATION).isEmpty()
             || config.backups().interval().isZero()
-        ? Finding.warning(
+        ? CheckResult.warning(
             "backups",
             "no backups are made; if all nodes are lost, only VMs can be recovered from the store",
             "set BACKUP_LOCATION and BACKUP_INTERVAL, to keep images, channels and leases too")
-        : Finding.ok("backups", "every " + Table.span(config.backups().interval()));
+        : CheckResult.ok("backups", "every " + TextTable.span(config.backups().interval()));
   }
 
   /** Asks the running node. */
-  static Finding saves(NodeConfig config, Optional<NodeSecurity> security, Clock clock) {
+  static CheckResult saves(NodeConfig config, Optional<TlsSetup> security, Clock clock) {
     HostPort api = config.self().api();
-    Finding unknown = Finding.ok("vms", "not checked, because the node does not answer");
+    CheckResult unknown = CheckResult.ok("vms", "not checked, because the node does not answer");
     if (security.isEmpty() || NodeChecks.unreachable(api).isPresent()) {
       return unknown;
     }
@@ -65,29 +65,29 @@ final class VmChecks {
                   ListVmsRequest.newBuilder().setPageSize(1).build())
               .getWarningsList();
       if (!doubts.isEmpty()) {
-        return Finding.warning(
+        return CheckResult.warning(
             "vms", doubts.get(0), "until then, the cluster resumes no VM and deletes no blob");
       }
       List<String> risks =
-          VmText.atRisk(
+          VmLocationText.atRisk(
               client.read(
                   PrefetchServiceGrpc.getListHostsMethod(), ListHostsRequest.getDefaultInstance()),
               clock.instant());
       return risks.isEmpty()
-          ? Finding.ok("vms", "no disconnected host has a pending save")
-          : Finding.warning(
+          ? CheckResult.ok("vms", "no disconnected host has a pending save")
+          : CheckResult.warning(
               "vms",
               String.join("; ", risks),
               "start the host's agent; if the host is lost, see hosts.md");
     } catch (CallFailedException e) {
-      return Finding.ok("vms", "not checked: " + e.getMessage());
+      return CheckResult.ok("vms", "not checked: " + e.getMessage());
     }
   }
 
-  static Finding access(NodeConfig config, Optional<NodeSecurity> security) throws IOException {
-    Optional<NodeTls> tls = security.flatMap(NodeSecurity::tls);
+  static CheckResult access(NodeConfig config, Optional<TlsSetup> security) throws IOException {
+    Optional<NodeTls> tls = security.flatMap(TlsSetup::tls);
     if (tls.isEmpty()) {
-      return Finding.ok(ACCESS, "not checked without TLS");
+      return CheckResult.ok(ACCESS, "not checked without TLS");
     }
     NodeConfig.Access access = config.security().access();
     AccessPolicy policy =
@@ -96,28 +96,28 @@ final class VmChecks {
             : access.policy();
     boolean confines = config.values().get(AccessOptions.CONFINE_VMS);
     if (!policy.grants(Role.SNAPSHOTTER)) {
-      return Finding.ok(ACCESS, "no caller has the role snapshotter");
+      return CheckResult.ok(ACCESS, "no caller has the role snapshotter");
     }
     String whose = confines ? "the VMs of this host" : "the VMs of all hosts";
     if (access.anonymous() && new Caller(Caller.ANONYMOUS, policy.anonymousRoles()).handlesVms()) {
-      return Finding.warning(
+      return CheckResult.warning(
           ACCESS,
           "each user who reaches " + config.api() + " can read and replace " + whose,
           "give the orchestrator a credential, and take the role snapshotter from anonymous"
               + (confines ? "" : "; set CONFINE_VMS=true"));
     }
     if (!confines) {
-      return Finding.warning(
+      return CheckResult.warning(
           ACCESS,
           "each host that saves VMs can read, replace and delete " + whose,
           "assign VMs to hosts, and set CONFINE_VMS=true on all nodes and agents");
     }
     String named = Caller.hostOf(tls.get().identity().certificate());
     return config.isOfAgent() && !named.equals(config.cluster().nodeId())
-        ? Finding.problem(
+        ? CheckResult.problem(
             ACCESS,
             "the certificate names this host " + named + ", so the nodes refuse its reports",
             "give it a certificate whose name ends in its HOST_ID")
-        : Finding.ok(ACCESS, "a host has only its own VMs");
+        : CheckResult.ok(ACCESS, "a host has only its own VMs");
   }
 }

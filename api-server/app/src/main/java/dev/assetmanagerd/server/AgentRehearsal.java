@@ -8,10 +8,14 @@ import com.google.common.net.InetAddresses;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.config.AgentConfig;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.rootfs.Ext4Writer;
+import dev.assetmanagerd.server.agent.AgentWarmUp;
+import dev.assetmanagerd.server.agent.WarmUpCalls;
+import dev.assetmanagerd.server.daemon.DaemonCommand;
+import dev.assetmanagerd.server.node.NodeServer;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
@@ -135,14 +139,14 @@ public record AgentRehearsal(Path directory) {
             .context()
             .getSocketFactory();
     for (int round = 0; round < ROUNDS; round++) {
-      RehearsedCalls calls = new RehearsedCalls(port, round % 5 == 0, tls);
+      WarmUpCalls calls = new WarmUpCalls(port, round % 5 == 0, tls);
       calls.startPath(round < 2 ? "large" : "a", jails.resolve("vm"));
       calls.prepare(jails.resolve("vm"), "set");
       calls.frequentCalls();
     }
     for (String page : List.of("/readyz", "/metrics")) {
-      RehearsedCalls.read(
-          new RehearsedCalls(agent.metrics().orElseThrow().port(), false, null).open(page));
+      WarmUpCalls.read(
+          new WarmUpCalls(agent.metrics().orElseThrow().port(), false, null).open(page));
     }
   }
 
@@ -211,7 +215,7 @@ public record AgentRehearsal(Path directory) {
 
   private static Map<String, String> with(
       Map<String, String> environment, Map<String, String> options) {
-    options.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
+    options.forEach((name, value) -> environment.put(ConfigPrinter.variable(name), value));
     return environment;
   }
 

@@ -4,10 +4,15 @@ import com.google.common.collect.ObjectArrays;
 import com.google.common.io.Closer;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.AgentConfig;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.Logging;
+import dev.assetmanagerd.server.agent.AgentServer;
+import dev.assetmanagerd.server.agent.AgentWarmUp;
+import dev.assetmanagerd.server.agent.WarmUpCalls;
+import dev.assetmanagerd.server.daemon.DaemonCommand;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -45,7 +50,7 @@ public final class NodeRehearsal {
   /** Takes an empty directory, and how often to repeat the frequent calls. */
   public static void main(String[] arguments) {
     try {
-      rehearse(Path.of(arguments[0]).toAbsolutePath(), Integer.parseInt(arguments[1]));
+      warmUp(Path.of(arguments[0]).toAbsolutePath(), Integer.parseInt(arguments[1]));
     } catch (Exception | Error e) { // other threads would keep the process alive
       System.err.println("assetmanagerd: the rehearsal has failed: " + e);
       System.exit(DaemonCommand.EXIT_FAILED);
@@ -53,7 +58,7 @@ public final class NodeRehearsal {
     System.exit(0);
   }
 
-  private static void rehearse(Path directory, int rounds) throws Exception {
+  private static void warmUp(Path directory, int rounds) throws Exception {
     Logging.configure("INFO");
     Logging.writeJson();
     var unused = Main.commandLine();
@@ -90,7 +95,7 @@ public final class NodeRehearsal {
     int failures = 0;
     for (int round = 0; round < rounds; round++) {
       int node = round % HOSTS; // two of them are followers
-      RehearsedCalls calls = new RehearsedCalls(ports.get(node), round % 5 == 0, null);
+      WarmUpCalls calls = new WarmUpCalls(ports.get(node), round % 5 == 0, null);
       Path jail = directory.resolve("jails" + node + "/firecracker/vm" + round);
       try {
         calls.startPath(round < LARGE_ROUNDS ? "large" : "a", jail);
@@ -105,7 +110,7 @@ public final class NodeRehearsal {
       }
     }
     for (String page : List.of("/readyz", "/metrics")) {
-      RehearsedCalls.read(new RehearsedCalls(ports.get(2 * HOSTS), false, null).open(page));
+      WarmUpCalls.read(new WarmUpCalls(ports.get(2 * HOSTS), false, null).open(page));
     }
   }
 
@@ -186,7 +191,8 @@ public final class NodeRehearsal {
     settings.put("OTEL_ENABLED", false);
 
     Map<String, String> environment = new TreeMap<>();
-    settings.forEach((name, value) -> environment.put(ConfigText.variable(name), value.toString()));
+    settings.forEach(
+        (name, value) -> environment.put(ConfigPrinter.variable(name), value.toString()));
     return environment;
   }
 }

@@ -1,6 +1,9 @@
 /**
- * Puts a node together from its configuration, starts it and stops it. The other packages do
- * everything else, and may not use this one.
+ * The entry points of the program. The subpackages assemble a node or an agent, and no other
+ * package may use them.
+ *
+ * <p>Start with {@code Main}, which runs a command on the main thread. The launcher runs the {@code
+ * *Rehearsal} classes as a warm-up, to record which classes the JVM should archive.
  */
 @NullMarked
 package dev.assetmanagerd.server;

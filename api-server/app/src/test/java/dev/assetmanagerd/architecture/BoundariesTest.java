@@ -15,6 +15,7 @@ import com.tngtech.archunit.lang.ArchRule;
 import java.nio.charset.Charset;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -70,6 +71,23 @@ class BoundariesTest {
             .filter(JavaClass::isTopLevelClass)
             .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
     assertThat(Maps.filterValues(sizes, size -> size > 60)).isEmpty();
+  }
+
+  @Test
+  void noPackageSpansTwoModules() {
+    Map<String, Set<String>> modules =
+        PROGRAM.stream()
+            .collect(
+                Collectors.groupingBy(
+                    JavaClass::getPackageName,
+                    Collectors.mapping(BoundariesTest::moduleOf, Collectors.toSet())));
+    assertThat(Maps.filterValues(modules, all -> all.size() > 1)).isEmpty();
+  }
+
+  /** The jar or directory that contains a class. */
+  private static String moduleOf(JavaClass type) {
+    String uri = type.getSource().orElseThrow().getUri().toString();
+    return uri.substring(0, uri.lastIndexOf("/dev/assetmanagerd/"));
   }
 
   @Test
@@ -172,8 +190,11 @@ class BoundariesTest {
                 ROOT + "dev",
                 ROOT + "doctor",
                 ROOT + "admin",
-                ROOT + "setup",
-                ROOT + "server"));
+                ROOT + "setup..",
+                ROOT + "server",
+                ROOT + "server.daemon",
+                ROOT + "server.node",
+                ROOT + "server.agent"));
   }
 
   @Test
@@ -213,11 +234,11 @@ class BoundariesTest {
             "telemetry.Tracing",
             // These compare it with file times, which come from the kernel's clock.
             "storage.file.SparseFiles",
-            "storage.place.ContentStamp",
-            "host.prepare.CopiesAhead",
+            "storage.place.ContentIdAttribute",
+            "host.prepare.ReadyCopyPolicy",
             // These compare it with the dates in HTTP headers.
-            "http.AssetGet",
-            "storage.http.Retries");
+            "http.AssetGetHandler",
+            "storage.http.HttpRetries");
   }
 
   @Test

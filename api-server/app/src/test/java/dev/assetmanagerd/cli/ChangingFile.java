@@ -1,6 +1,6 @@
 package dev.assetmanagerd.cli;
 
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
@@ -46,7 +46,7 @@ final class ChangingFile {
     byte[] noise = new byte[SIZE]; // does not shrink on the way, and is new to the node
     NOISE.nextBytes(noise);
     Files.write(file, noise);
-    try (Relay relay = Relay.to(nodePort)) {
+    try (TcpRelay relay = TcpRelay.to(nodePort)) {
       relay.after(afterBytes, () -> change.applyTo(file));
       String line = "asset upload %s --type rootfs --endpoint %s%s";
       return CliRun.of(line.formatted(file, relay.address(), options).split(" ", -1));

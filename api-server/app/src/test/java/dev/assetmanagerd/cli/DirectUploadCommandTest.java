@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.server.ObjectStoreFixture;
+import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;

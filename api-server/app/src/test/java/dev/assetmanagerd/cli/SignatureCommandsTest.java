@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.setup.Closing;
-import dev.assetmanagerd.setup.SignaturePolicies;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.setup.ResourceCloser;
+import dev.assetmanagerd.setup.host.SignaturePolicyLoader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -288,7 +288,7 @@ class SignatureCommandsTest {
   void policyWithoutRulesIsRefused() throws IOException {
     Path empty = Files.writeString(directory.resolve("empty"), "# nothing\n");
     NodeConfig config = ServiceFixture.config(Map.of("SIGNATURE_POLICY_FILE", empty.toString()));
-    assertThatThrownBy(() -> SignaturePolicies.open(config, new Closing()))
+    assertThatThrownBy(() -> SignaturePolicyLoader.open(config, new ResourceCloser()))
         .hasMessageContaining("policy has no rule");
   }
 }

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonParser;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.raft.ChangeHistory;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.watch.Watches;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.watch.WatchDispatcher;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.VmDetail;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
@@ -37,10 +37,10 @@ class WatchCommandTest {
   void eachChangeIsPrintedOnceAlthoughANodeStopsAndAStreamEnds(
       @TempDir Path one, @TempDir Path two, @TempDir Path three) {
     try (ServiceFixture cluster = ServiceFixture.in(one);
-        Watches first =
-            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
-        Watches second =
-            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
+        WatchDispatcher first =
+            new WatchDispatcher(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
+        WatchDispatcher second =
+            new WatchDispatcher(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture a = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(first));
         ServiceFixture b = ServiceFixture.in(three, () -> WatchServiceGrpc.bindService(second))) {
       commit(1);
@@ -76,8 +76,8 @@ class WatchCommandTest {
   @Test
   void eachLineBeginsWithItsTime(@TempDir Path one, @TempDir Path two) throws Exception {
     try (ServiceFixture cluster = ServiceFixture.in(one);
-        Watches watches =
-            new Watches(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
+        WatchDispatcher watches =
+            new WatchDispatcher(cluster.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture node = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(watches))) {
       commit(1);
       PrintWriter out = new PrintWriter(printed);
@@ -111,7 +111,8 @@ class WatchCommandTest {
           }
         };
     try (ServiceFixture old = ServiceFixture.in(one, older);
-        Watches watches = new Watches(old.registry, history, () -> OptionalLong.of(0), nanos::get);
+        WatchDispatcher watches =
+            new WatchDispatcher(old.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture node = ServiceFixture.in(two, () -> WatchServiceGrpc.bindService(watches))) {
       Change wanted = claim("web", "h1", "a");
       history.add(
@@ -142,7 +143,7 @@ class WatchCommandTest {
     return change.build();
   }
 
-  private static void stop(Watches node) {
+  private static void stop(WatchDispatcher node) {
     node.close();
     await().atMost(PATIENCE).until(() -> node.count() == 0);
   }

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.fuzz;
 
 import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.LayeredPack;
-import dev.assetmanagerd.packing.Layers;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.io.IOException;
@@ -26,7 +26,7 @@ public final class PackFuzzer {
               .orElse(header.getPack().getBaseChecksum().isEmpty() ? 0 : 1);
       // The input also stands for each member below it.
       List<Path> members = Collections.nCopies(Math.min(depth, 3) + 1, pack);
-      var unused = Layers.ofPack(members).data();
+      var unused = LayeredFile.ofPack(members).data();
       Packs.expand(header, members, target);
     } catch (BadPackException expected) {
       // Any other exception is a finding.

@@ -7,8 +7,8 @@ import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.oci.Manifest;
 import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.oci.RegistryJson;
+import dev.assetmanagerd.rootfs.ContainerLayerExtractor;
 import dev.assetmanagerd.rootfs.FileTree;
-import dev.assetmanagerd.rootfs.Layers;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.ByteArrayInputStream;
@@ -62,7 +62,7 @@ public final class PullFuzzers {
     private Challenges() {}
 
     public static void fuzzerTestOneInput(byte[] input) {
-      allowTypedErrors(() -> Challenge.parse(new String(input, ISO_8859_1)));
+      allowTypedErrors(() -> AuthChallenge.parse(new String(input, ISO_8859_1)));
     }
   }
 
@@ -81,7 +81,8 @@ public final class PullFuzzers {
       byte[] tar = withRightChecksums(input.clone());
       Path directory = Files.createTempDirectory(Path.of(""), "tree");
       try {
-        Layers layers = new Layers(new FileTree(directory, 1 << 20, 1000));
+        ContainerLayerExtractor layers =
+            new ContainerLayerExtractor(new FileTree(directory, 1 << 20, 1000));
         layers.addLayer(new ByteArrayInputStream(tar));
         layers.addOverlay(new ByteArrayInputStream(tar));
         var unused = layers.finish();

@@ -13,8 +13,9 @@ import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.tls.ClientTls;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.TestAuthority;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -208,7 +209,7 @@ class AccessTest {
       assertThat(answer(node, ClientTls.of(authority.identity(selfSigned)), ""))
           .isIn(Status.Code.UNAVAILABLE, Status.Code.UNAUTHENTICATED);
       assertThat(lastAuditLine()).contains("refused");
-      ChannelSecurity nobody =
+      ConnectionSecurity nobody =
           ClientTls.trusting(authority.identity(authority.issue(anna)).authorities());
       assertThat(answer(node, nobody, "")).isEqualTo(Status.Code.UNAUTHENTICATED);
       assertThat(lastAuditLine()).contains("neither a certificate nor a token");
@@ -218,7 +219,7 @@ class AccessTest {
       assertThat(answer(node, nobody, "Bearer " + token)).isEqualTo(Status.Code.INVALID_ARGUMENT);
       assertThat(lastAuditLine())
           .contains("called", "caller=\"token:ci\"", "code=\"invalid_argument\"");
-      ChannelSecurity consumer =
+      ConnectionSecurity consumer =
           ClientTls.of(
               authority.identity(
                   authority.issue(
@@ -287,7 +288,8 @@ class AccessTest {
   }
 
   /** Returns the answer to an empty registration. */
-  private static Status.Code answer(TestNode node, ChannelSecurity security, String authorization) {
+  private static Status.Code answer(
+      TestNode node, ConnectionSecurity security, String authorization) {
     ManagedChannel channel = security.secure(builder(node)).build();
     Metadata headers = new Metadata();
     if (!authorization.isEmpty()) {
@@ -310,7 +312,7 @@ class AccessTest {
     try (NodeServer running = NodeServer.start(node.config())) {
       assertThat(running.terminated()).isNotDone();
       awaitReady(node);
-      ManagedChannel channel = ChannelSecurity.PLAIN.secure(builder(node)).build();
+      ManagedChannel channel = ConnectionSecurity.PLAIN.secure(builder(node)).build();
       try {
         assertThat(methods(channel)).isNotEmpty().allMatch(method -> isLetThrough(channel, method));
       } finally {

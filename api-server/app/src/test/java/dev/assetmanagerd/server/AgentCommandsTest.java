@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;

@@ -7,8 +7,9 @@ import static org.awaitility.Awaitility.await;
 import com.google.common.collect.ObjectArrays;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.net.URI;
 import java.nio.file.Files;
@@ -129,7 +130,7 @@ class AgentTlsTest {
     byte[] bytes = new byte[8 << 20];
     new Random(1).nextBytes(bytes);
     String file = Files.write(directory.resolve("kernel"), bytes).toString();
-    try (Relay toNode = Relay.recording(2, node.port)) {
+    try (TcpRelay toNode = TcpRelay.recording(2, node.port)) {
       environment.put(
           "UNKEY_ASSETMANAGERD_CLUSTER_PEERS",
           "n1=127.0.0.1:" + node.raftPort + "/" + toNode.address());

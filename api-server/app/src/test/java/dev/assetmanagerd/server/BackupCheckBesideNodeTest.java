@@ -7,7 +7,8 @@ import dev.assetmanagerd.backup.BackupReader;
 import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.setup.Backups;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.setup.node.BackupSetup;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -40,14 +41,14 @@ class BackupCheckBesideNodeTest {
       backup = backup(node, kept);
       Path upload = upload(node.blobs().resolve(".staging"));
 
-      assertThat(Backups.checkBlobs(NodeConfig.read(environment), backup).missing()).isZero();
+      assertThat(BackupSetup.checkBlobs(NodeConfig.read(environment), backup).missing()).isZero();
 
       assertThat(upload).exists();
     }
 
     environment.putAll(bucket());
     Path upload = upload(Files.createDirectories(directory.resolve("cache").resolve("spool")));
-    assertThat(Backups.checkBlobs(NodeConfig.read(environment), backup).missing()).isZero();
+    assertThat(BackupSetup.checkBlobs(NodeConfig.read(environment), backup).missing()).isZero();
     assertThat(upload).exists();
   }
 

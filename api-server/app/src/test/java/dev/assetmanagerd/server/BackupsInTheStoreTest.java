@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.recovery.StoredBackup;
-import dev.assetmanagerd.setup.Backups;
-import dev.assetmanagerd.setup.BlobStores;
-import dev.assetmanagerd.setup.OpenedStore;
+import dev.assetmanagerd.recovery.StoredBackupName;
+import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.setup.node.BlobStores;
+import dev.assetmanagerd.setup.node.OpenedStore;
 import java.io.InputStream;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -63,7 +63,7 @@ class BackupsInTheStoreTest extends DrillFixture {
 
     assertThat(known).hasSize(5).doesNotContainAnyElementsOf(first);
     soon(() -> assertThat(blob).doesNotExist());
-    String location = StoredBackup.DIRECTORY + "/" + known.get(0);
+    String location = StoredBackupName.DIRECTORY + "/" + known.get(0);
     assertThat(Files.getPosixFilePermissions(live(STORE).resolve(location)))
         .isEqualTo(PosixFilePermissions.fromString("rw-------"));
     Files.createSymbolicLink(live(STORE).resolve("link"), Path.of(location));
@@ -150,18 +150,18 @@ class BackupsInTheStoreTest extends DrillFixture {
   void backupsFollowAMove() throws Exception {
     Path target = nothing();
     moveNextTo(target);
-    String outdated = StoredBackup.SCHEME + Iterables.getLast(settledBackups());
+    String outdated = StoredBackupName.SCHEME + Iterables.getLast(settledBackups());
 
     node.run("store", "move");
 
     soon(
         () ->
-            assertThat(target.resolve(StoredBackup.DIRECTORY))
+            assertThat(target.resolve(StoredBackupName.DIRECTORY))
                 .isDirectoryContaining("glob:**.tar.gz"));
     // The node's own options still name the old store.
-    assertThatThrownBy(() -> Backups.open(node.config(), StoredBackup.NEWEST))
+    assertThatThrownBy(() -> BackupSetup.open(node.config(), StoredBackupName.NEWEST))
         .hasMessageContaining("has moved to " + target);
-    try (InputStream named = Backups.open(node.config(), outdated)) {
+    try (InputStream named = BackupSetup.open(node.config(), outdated)) {
       assertThat(named).isNotEmpty();
     }
 
@@ -178,7 +178,9 @@ class BackupsInTheStoreTest extends DrillFixture {
       Awaitility.await().atMost(Duration.ofMinutes(3)).until(() -> !lastCheck().equals(before));
     }
     try (OpenedStore store = BlobStores.openForReading(node.config())) {
-      return StoredBackup.list(store.blobs().files()).stream().map(StoredBackup::name).toList();
+      return StoredBackupName.list(store.blobs().files()).stream()
+          .map(StoredBackupName::name)
+          .toList();
     }
   }
 

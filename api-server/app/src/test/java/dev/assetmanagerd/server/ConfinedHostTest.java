@@ -24,6 +24,7 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.options.ProtoOptions;
 import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.vm.v1.GetVmRequest;

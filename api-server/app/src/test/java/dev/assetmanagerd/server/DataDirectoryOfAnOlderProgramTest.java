@@ -19,6 +19,7 @@ import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.rootfs.TestShell;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;

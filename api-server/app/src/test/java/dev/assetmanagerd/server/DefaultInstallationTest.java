@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.registry.FormatLevels;
@@ -16,6 +16,7 @@ import dev.assetmanagerd.s3server.ProxiedRequest;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -204,8 +205,8 @@ class DefaultInstallationTest {
 
   private Map<String, String> environment(TestNode node) {
     Map<String, String> environment = ProcessEnvironment.with(node.environment(), options);
-    environment.put(ConfigText.variable("NODE_ID"), id(node));
-    environment.remove(ConfigText.variable("BACKUP_IN_STORE"));
+    environment.put(ConfigPrinter.variable("NODE_ID"), id(node));
+    environment.remove(ConfigPrinter.variable("BACKUP_IN_STORE"));
     return environment;
   }
 

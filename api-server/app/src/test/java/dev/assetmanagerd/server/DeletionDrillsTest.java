@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.storage.blob.SetAsideName;
+import dev.assetmanagerd.storage.blob.QuarantineName;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -110,10 +110,10 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   private Path quarantineCopyOf(Path blob) throws IOException {
-    Path quarantine = Files.createDirectories(live(STORE).resolve(SetAsideName.DIRECTORY));
+    Path quarantine = Files.createDirectories(live(STORE).resolve(QuarantineName.DIRECTORY));
     return Files.copy(
         blob,
         quarantine.resolve(
-            SetAsideName.of(live(STORE).relativize(blob).toString(), Instant.now())));
+            QuarantineName.of(live(STORE).relativize(blob).toString(), Instant.now())));
   }
 }

@@ -10,11 +10,15 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.RaftNodeOptions;
-import dev.assetmanagerd.raft.data.Founding;
+import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.setup.NodeSecurity;
+import dev.assetmanagerd.server.daemon.DaemonCommand;
+import dev.assetmanagerd.server.node.NodeRaftMember;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.server.node.OnRaftTest;
+import dev.assetmanagerd.setup.TlsSetup;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsFiles;
 import java.io.IOException;
@@ -259,7 +263,8 @@ class DoctorTest {
   @Test
   void interruptedFirstStartReachesTheNewestFormatLevel() throws Exception {
     stopBeforeTheLevelIsRaised(
-        options -> options.founding(Founding.of(options.clusterId(), Map.of("n1", "0123"))));
+        options ->
+            options.bootstrap(BootstrapMembers.of(options.clusterId(), Map.of("n1", "0123"))));
 
     try (NodeServer running = NodeServer.start(node.config())) {
       await()
@@ -289,10 +294,10 @@ class DoctorTest {
   /** Starts Raft alone, so nothing raises the level. */
   private void stopBeforeTheLevelIsRaised(UnaryOperator<RaftNodeOptions> change) throws Exception {
     NodeConfig config = node.config();
-    try (NodeSecurity security = NodeSecurity.open(config);
+    try (TlsSetup security = TlsSetup.open(config);
         RaftNode raft =
             RaftNode.start(
-                change.apply(NodeMember.options(config, security)),
+                change.apply(NodeRaftMember.options(config, security)),
                 new OnRaftTest.NoPeers(),
                 new LeaderJobs(Clock.systemUTC()))) {
       assertThat(raft.formatLevel()).isEqualTo(FormatLevels.BASE);

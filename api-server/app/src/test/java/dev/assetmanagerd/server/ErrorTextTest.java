@@ -19,14 +19,14 @@ final class ErrorTextTest {
       Set.of(
           "OlderNodeErrors", // released nodes
           "CallFailedException", // the field of an error travels only in its text
-          "ImageCommand", // the registry stores a failed pull as "code: message"
+          "AbstractPullCommand", // the registry stores a failed pull as "code: message"
           "DiskFailure", // the JDK has no errno
-          "Verifier", // the same
+          "CacheVerifier", // the same
           "StandardOutput", // the same
           "WebClient", // the JDK has no type for a server without TLS
           "Sql", // SQLite has no code for a missing transaction
           "DockerConfig", // Gson has no field for the position
-          "AssetNames"); // adds a hint about the id that a message quotes
+          "AssetNameResolver"); // adds a hint about the id that a message quotes
 
   private static final String TEXT =
       "(?:\\.get(?:Message|LocalizedMessage|Description|ErrorMessage|Error)\\(\\)|valueOf\\(\\w+\\.getCause\\(\\)|\\b(?:e|failure|cause|error)\\.toString\\(\\))";

@@ -12,6 +12,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.setup.StartException;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;

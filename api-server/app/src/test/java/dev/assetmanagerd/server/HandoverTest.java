@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.process.ServiceManagerSocket;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.server.agent.AgentWarmUp;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.setup.ResourceCloser;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -46,7 +48,7 @@ class HandoverTest {
       """;
 
   @TempDir Path home;
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
   private final Map<String, String> environment = new HashMap<>();
   private final HttpClient metald =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();

@@ -9,7 +9,8 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.registry.FormatLevels;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;
@@ -46,7 +47,7 @@ abstract class HostFixture {
   private final Random random = new Random(1);
   Path directory;
   TestNode node;
-  Relay network;
+  TcpRelay network;
   KeyPair signer;
   private @Nullable NodeServer server;
 
@@ -54,7 +55,7 @@ abstract class HostFixture {
   void createNode(@TempDir Path temporary) throws Exception {
     directory = temporary;
     node = new TestNode(directory.resolve("node"));
-    network = Relay.recording(2, node.port);
+    network = TcpRelay.recording(2, node.port);
     Files.writeString(directory.resolve("policy"), policyFor("none"));
     signer = KeyPairGenerator.getInstance("Ed25519").generateKeyPair();
     byte[] key = signer.getPublic().getEncoded();

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -206,11 +206,11 @@ class HostReadinessTest extends HostFixture {
   void silentPeersDoNotHoldUpAFetchAndTheBytesCountForTheNode() throws Exception {
     byte[] bytes = upload("shared", 5 * MIB);
     TestAgent agent = agent("lonely");
-    try (Relay one = Relay.recording(3, node.port);
-        Relay two = Relay.recording(4, node.port);
-        Relay three = Relay.recording(5, node.port)) {
-      List<Relay> peers = List.of(one, two, three);
-      for (Relay peer : peers) {
+    try (TcpRelay one = TcpRelay.recording(3, node.port);
+        TcpRelay two = TcpRelay.recording(4, node.port);
+        TcpRelay three = TcpRelay.recording(5, node.port)) {
+      List<TcpRelay> peers = List.of(one, two, three);
+      for (TcpRelay peer : peers) {
         peer.pause();
         announce("p" + peers.indexOf(peer), peer, bytes);
       }
@@ -231,7 +231,7 @@ class HostReadinessTest extends HostFixture {
   void prefetchWaitsForABusyPeerAndSparesTheNode() throws Exception {
     byte[] bytes = upload("rolled-out", MIB);
     TestAgent agent = agent("patient");
-    try (Relay peer = Relay.recording(6, node.port)) {
+    try (TcpRelay peer = TcpRelay.recording(6, node.port)) {
       peer.pause();
       announce("busy", peer, bytes);
 
@@ -245,7 +245,7 @@ class HostReadinessTest extends HostFixture {
   }
 
   /** Tells the node that a peer has these bytes. */
-  private void announce(String id, Relay peer, byte[] bytes) throws Exception {
+  private void announce(String id, TcpRelay peer, byte[] bytes) throws Exception {
     ok(
         node.call(
             "assetmanagerd.agent.v1.AgentService/Report",

@@ -9,8 +9,10 @@ import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.ProxiedRequest;
 import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.net.URI;
@@ -46,7 +48,7 @@ class ImageTransferCostsTest {
   private Path directory;
   private S3Server server;
   private String bucket;
-  private Relay relay;
+  private TcpRelay relay;
   private FaultProxy proxy;
   private TestNode node;
   private NodeServer running;
@@ -59,7 +61,7 @@ class ImageTransferCostsTest {
     directory = temporary;
     server = RealServer.MINIO.isInstalled() ? RealServer.MINIO.shared() : S3Server.shared();
     bucket = server.newBucket();
-    relay = Relay.to(server.endpoint().getPort());
+    relay = TcpRelay.to(server.endpoint().getPort());
     proxy = FaultProxy.start(URI.create("http://" + relay.address()));
     node = new TestNode(directory);
     running =

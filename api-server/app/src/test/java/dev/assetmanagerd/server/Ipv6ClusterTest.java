@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.common.net.InetAddresses;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.net.NetworkInterface;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -7,6 +7,8 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.server.node.ServeCommand;
 import dev.assetmanagerd.setup.StartException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

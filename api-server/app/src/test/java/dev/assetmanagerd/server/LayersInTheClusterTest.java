@@ -9,7 +9,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.ProxiedRequest;
@@ -69,12 +69,12 @@ class LayersInTheClusterTest extends VmFixture {
 
   @BeforeEach
   void useSmallPieces() {
-    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(MIB));
+    System.setProperty(PackSizeThresholds.PIECE_PROPERTY, Integer.toString(MIB));
   }
 
   @AfterEach
   void reset() {
-    System.clearProperty(PackSizes.PIECE_PROPERTY);
+    System.clearProperty(PackSizeThresholds.PIECE_PROPERTY);
     store.heal();
   }
 
@@ -199,7 +199,7 @@ class LayersInTheClusterTest extends VmFixture {
 
   @Test
   void mediumLayerGoesToTheBucketOnManyConnectionsAtOnce() throws Exception {
-    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    System.setProperty(PackSizeThresholds.PIECE_PROPERTY, Integer.toString(8 * MIB));
     TestAgent host = paused("wide", "");
     store.inject(LayersInTheClusterTest::isDirectPut, 1, new Fault.BlackHole());
     ok(call(host, "Save", "wide", PAUSED + RELEASE));
@@ -220,7 +220,7 @@ class LayersInTheClusterTest extends VmFixture {
 
   @Test
   void mediumLayerStaysInOnePieceIfItsQuotaAllowsFewAssets() throws Exception {
-    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    System.setProperty(PackSizeThresholds.PIECE_PROPERTY, Integer.toString(8 * MIB));
     TestAgent host = paused("narrow", ", 'labels': {'team': 'narrow'}");
     node.run("quota", "set", "--label=team=narrow", "--max-assets=6");
     save(host, "narrow", PAUSED + RELEASE);
@@ -230,7 +230,7 @@ class LayersInTheClusterTest extends VmFixture {
 
   @Test
   void smallPiecesDoNotTakeTheQuotaOfLaterSaves() throws Exception {
-    System.setProperty(PackSizes.PIECE_PROPERTY, Integer.toString(8 * MIB));
+    System.setProperty(PackSizeThresholds.PIECE_PROPERTY, Integer.toString(8 * MIB));
     TestAgent host = paused("lasting", ", 'keep': 2, 'labels': {'team': 'lasting'}");
     node.run("quota", "set", "--label=team=lasting", "--max-assets=11");
     for (int page = 1; page <= 3; page++) {

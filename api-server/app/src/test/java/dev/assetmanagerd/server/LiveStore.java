@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Lists the store of a running node, which may write its log position there at any time. */
-final class LiveStore {
+public final class LiveStore {
   private LiveStore() {}
 
   /** All files, links and directories, sorted. */
-  static List<Path> entries(Path store) throws IOException {
+  public static List<Path> entries(Path store) throws IOException {
     try (Stream<Path> entries = Files.walk(store)) {
       return entries.sorted().toList();
     } catch (UncheckedIOException e) {

@@ -9,6 +9,7 @@ import com.google.gson.Gson;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

@@ -13,9 +13,10 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.ChunkPacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
@@ -57,7 +58,7 @@ class MissingBytesTest {
   private Path directory;
   private TestNode node;
   private NodeServer server;
-  private Relay wire;
+  private TcpRelay wire;
 
   @BeforeAll
   void startNode(@TempDir Path temporary) throws Exception {
@@ -65,7 +66,7 @@ class MissingBytesTest {
     node = new TestNode(directory.resolve("node"));
     server = NodeServer.start(node.config());
     server.firstReady().get(60, TimeUnit.SECONDS);
-    wire = Relay.to(node.port);
+    wire = TcpRelay.to(node.port);
   }
 
   @AfterAll
@@ -168,7 +169,7 @@ class MissingBytesTest {
 
     run("asset download down --to %s", copy);
     // After noise, a chunk is sent without a try to compress it.
-    assertThat(wire.take()).isLessThan(DATA + Packer.CHUNK_BYTES + OVERHEAD);
+    assertThat(wire.take()).isLessThan(DATA + ChunkPacker.CHUNK_BYTES + OVERHEAD);
     assertThat(Files.mismatch(copy, blob(image))).isEqualTo(-1);
 
     run("asset download down --offset 1001 --length 7000000 --to %s", copy);

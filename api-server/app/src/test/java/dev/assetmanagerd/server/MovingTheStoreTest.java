@@ -12,6 +12,7 @@ import dev.assetmanagerd.config.EnvironmentFile;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.index.BlockIndex;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.s3server.TcpRelay;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -230,7 +230,7 @@ class PendingSnapshotsTest extends SnapshotFixture {
     for (int page = 0; page < 100; page++) {
       dirty(agent, memory, page);
     }
-    Relay.Action deletion =
+    TcpRelay.Action deletion =
         () -> Stream.of(".parent", ".set", ".kernel").forEach(part -> purge(id + part));
     if (duringUpload) {
       network.after(200_000, deletion);

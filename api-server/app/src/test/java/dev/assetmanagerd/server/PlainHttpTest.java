@@ -10,8 +10,9 @@ import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.s3server.Relay;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.io.IOException;
 import java.net.URI;
@@ -58,11 +59,11 @@ class PlainHttpTest {
     AGENT_HTTP2
   }
 
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
   private Path directory;
   private TestNode node;
   private TestAgent agent;
-  private Relay toNode;
+  private TcpRelay toNode;
   private KeyPair signer;
 
   @BeforeAll
@@ -81,7 +82,7 @@ class PlainHttpTest {
                       .addSanUriName(URI.create("spiffe://example" + name))));
     }
     node = new TestNode(directory.resolve("node"));
-    toNode = Relay.recording(2, node.port);
+    toNode = TcpRelay.recording(2, node.port);
     parts.add(toNode);
     signer = KeyPairGenerator.getInstance("Ed25519").generateKeyPair();
     startNode();

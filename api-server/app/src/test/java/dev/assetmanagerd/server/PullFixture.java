@@ -7,6 +7,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.rootfs.TestShell;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -4,11 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -108,7 +110,7 @@ class RealS3ServerTest {
   static NodeConfig config(TestNode node, URI endpoint, String bucket, Map<String, String> more)
       throws ConfigurationException {
     Map<String, String> environment = node.environment();
-    more.forEach((name, value) -> environment.put(ConfigText.variable(name), value));
+    more.forEach((name, value) -> environment.put(ConfigPrinter.variable(name), value));
     Map.of(
             "STORAGE_BACKEND",
             "s3",
@@ -130,7 +132,7 @@ class RealS3ServerTest {
             "false",
             "DEFAULT_KERNEL",
             "none")
-        .forEach((name, value) -> environment.put(ConfigText.variable(name), value));
+        .forEach((name, value) -> environment.put(ConfigPrinter.variable(name), value));
     return NodeConfig.read(environment);
   }
 }

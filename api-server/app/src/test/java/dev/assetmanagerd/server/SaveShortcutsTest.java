@@ -8,10 +8,10 @@ import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.host.files.PageTables;
+import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.TinyFilesAreLarge;
 import dev.assetmanagerd.process.FailPoint;
@@ -19,10 +19,10 @@ import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.file.Extents;
+import dev.assetmanagerd.storage.file.FileExtents;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.file.SparseCrc;
-import dev.assetmanagerd.storage.place.Diffs;
+import dev.assetmanagerd.storage.place.DiffRanges;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -282,8 +282,8 @@ class SaveShortcutsTest extends VmFixture {
     resume("fork");
 
     assertThat(
-            Diffs.bytes(
-                Extents.differences(cached(SetFiles.nameOf(template)), home.resolve("memory"))
+            DiffRanges.bytes(
+                FileExtents.differences(cached(SetFiles.nameOf(template)), home.resolve("memory"))
                     .orElseThrow()))
         .isLessThan(RandomGuest.BYTES / 2);
   }
@@ -305,14 +305,15 @@ class SaveShortcutsTest extends VmFixture {
 
   /** The first bytes of a table have its random key, which only a derived table shares. */
   private byte[] tableKey(SetFile file) throws IOException {
-    return Arrays.copyOf(Files.readAllBytes(cached(PageTables.nameOf(file))), PAGE);
+    return Arrays.copyOf(Files.readAllBytes(cached(PageHashTableCache.nameOf(file))), PAGE);
   }
 
   /** Resumes the VM, and checks how much of its memory was written. */
   private void assertPatched(SetFile left, String target) throws Exception {
     Path before = Files.createLink(host.directory.resolve(target), cached(SetFiles.nameOf(left)));
     resume(target);
-    assertThat(Diffs.bytes(Extents.differences(before, home.resolve("memory")).orElseThrow()))
+    assertThat(
+            DiffRanges.bytes(FileExtents.differences(before, home.resolve("memory")).orElseThrow()))
         .isLessThan(RandomGuest.BYTES / 8);
   }
 
@@ -336,8 +337,8 @@ class SaveShortcutsTest extends VmFixture {
     save(host, name, guest.pause(home, true) + RELEASE);
     SetFile last = assertStored();
     runElsewhere(other, last);
-    assertThat(cached(PageTables.nameOf(last))).exists();
-    assertThat(cached(PageTables.nameOf(left))).doesNotExist();
+    assertThat(cached(PageHashTableCache.nameOf(last))).exists();
+    assertThat(cached(PageHashTableCache.nameOf(left))).doesNotExist();
     node.run("vm", "delete", name, "--force");
     soon(
         () ->
@@ -370,7 +371,7 @@ class SaveShortcutsTest extends VmFixture {
 
   @Test
   void smallPatchedCloneHasItsCrcAndNoDamageOfItsBase() throws Exception {
-    String tiny = System.clearProperty(PackSizes.SMALL_PROPERTY);
+    String tiny = System.clearProperty(PackSizeThresholds.SMALL_PROPERTY);
     try {
       boot("xfs", "small");
       assertStored();
@@ -386,7 +387,7 @@ class SaveShortcutsTest extends VmFixture {
       flip(base, 5);
       resume("damaged");
     } finally {
-      System.setProperty(PackSizes.SMALL_PROPERTY, tiny);
+      System.setProperty(PackSizeThresholds.SMALL_PROPERTY, tiny);
     }
   }
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerServiceDefinition;
 import java.nio.file.Path;

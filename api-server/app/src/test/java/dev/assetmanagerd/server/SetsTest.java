@@ -16,9 +16,9 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import dev.assetmanagerd.storage.index.ByteCounts;
-import dev.assetmanagerd.storage.stream.Digests;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
+import dev.assetmanagerd.storage.stream.StreamDigester;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.ManagedChannel;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -52,7 +52,7 @@ class SetsTest extends SetFixture {
               Files.write(directory.resolve("file" + files.size()), content), ""));
     }
     ManagedChannel channel =
-        NodeClient.builder(new Endpoint("127.0.0.1", node.port), ChannelSecurity.PLAIN).build();
+        NodeClient.builder(new Endpoint("127.0.0.1", node.port), ConnectionSecurity.PLAIN).build();
     try {
       var unused =
           new SetUpload(
@@ -64,7 +64,7 @@ class SetsTest extends SetFixture {
                       .setManifest(manifest)
                       .build(),
                   files,
-                  new ByteCounts())
+                  new TransferByteCounts())
               .send(channel, ByteSink.NONE);
     } finally {
       channel.shutdownNow();
@@ -272,7 +272,8 @@ class SetsTest extends SetFixture {
     byte[] kernel = bytes(5, 100);
     Signature signature = Signature.getInstance("Ed25519");
     signature.initSign(signer.getPrivate());
-    signature.update(Digests.newSha256().digest(Manifests.write(manifest(kernel)).toByteArray()));
+    signature.update(
+        StreamDigester.newSha256().digest(Manifests.write(manifest(kernel)).toByteArray()));
 
     uploadSet("unsigned", List.of(), manifest(kernel), kernel);
     uploadSet("signed", List.of(ByteString.copyFrom(signature.sign())), manifest(kernel), kernel);

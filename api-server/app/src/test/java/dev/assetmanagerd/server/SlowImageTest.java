@@ -9,8 +9,9 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -126,10 +127,10 @@ class SlowImageTest {
 
   private static NodeServer start(TestNode node, String cache) throws Exception {
     Map<String, String> environment = node.environment();
-    environment.put(ConfigText.variable("CACHE_DIR"), directory.resolve(cache).toString());
-    environment.put(ConfigText.variable("HTTP_SOURCE_HOSTS"), "127.0.0.1:*");
-    environment.put(ConfigText.variable("HTTP_SOURCE_ALLOW_PLAIN"), "true");
-    environment.put(ConfigText.variable("HTTP_SOURCE_ALLOW_PRIVATE"), "true");
+    environment.put(ConfigPrinter.variable("CACHE_DIR"), directory.resolve(cache).toString());
+    environment.put(ConfigPrinter.variable("HTTP_SOURCE_HOSTS"), "127.0.0.1:*");
+    environment.put(ConfigPrinter.variable("HTTP_SOURCE_ALLOW_PLAIN"), "true");
+    environment.put(ConfigPrinter.variable("HTTP_SOURCE_ALLOW_PRIVATE"), "true");
     return NodeServer.start(NodeConfig.read(environment));
   }
 

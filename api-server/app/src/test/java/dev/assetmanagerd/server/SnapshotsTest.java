@@ -8,7 +8,7 @@ import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.storage.file.SparseFiles;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.RandomAccessFile;
@@ -311,7 +311,7 @@ class SnapshotsTest extends SnapshotFixture {
           .contains(bad.getValue());
     }
     try (VmFiles files =
-        new Placement(List.of(vm(agent, "")), Clock.systemUTC()).open(vm(agent, "vm"))) {
+        new FilePlacer(List.of(vm(agent, "")), Clock.systemUTC()).open(vm(agent, "vm"))) {
       VmFile file = files.file("memory");
       write(memory, 0, new byte[1]);
       assertThatThrownBy(file::requireUnchanged).hasMessageContaining("pause the VM");

@@ -8,9 +8,10 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.setup.StartException;
-import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ManagedChannel;
@@ -82,7 +83,9 @@ class SpiffeNodeTest {
         assertThat(ask(port, ClientTls.ofTrustDomain(stranger())))
             .as("another authority")
             .isEqualTo(Status.Code.UNAVAILABLE);
-        assertThat(ask(port, ChannelSecurity.PLAIN)).as("plain text").isNotEqualTo(Status.Code.OK);
+        assertThat(ask(port, ConnectionSecurity.PLAIN))
+            .as("plain text")
+            .isNotEqualTo(Status.Code.OK);
       }
       assertThat(node.get(node.port, "/readyz").statusCode()).as("plain text").isEqualTo(400);
     }
@@ -114,7 +117,7 @@ class SpiffeNodeTest {
   @Test
   void newConnectionsWorkWithoutTheAgentUntilTheIdentityExpires() throws Exception {
     agent.start().issue(NODE, HOUR);
-    ChannelSecurity peer = as(NODE);
+    ConnectionSecurity peer = as(NODE);
     ManagedChannel early = peer.secure(builder(node.port)).build();
     try (NodeServer running = NodeServer.start(config(Map.of()))) {
       assertThat(running.terminated()).isNotDone();
@@ -140,7 +143,7 @@ class SpiffeNodeTest {
   }
 
   /** Makes new connections until the identity has expired. */
-  private void assertTakenUntil(Instant expiry, ChannelSecurity peer) {
+  private void assertTakenUntil(Instant expiry, ConnectionSecurity peer) {
     Status.Code code;
     do {
       code = ask(node.port, peer);
@@ -229,7 +232,7 @@ class SpiffeNodeTest {
     }
   }
 
-  private ChannelSecurity as(String id) throws Exception {
+  private ConnectionSecurity as(String id) throws Exception {
     return ClientTls.ofTrustDomain(authority.identity(WorkloadApiServer.svid(authority, id, HOUR)));
   }
 
@@ -252,7 +255,7 @@ class SpiffeNodeTest {
     return NettyChannelBuilder.forAddress("127.0.0.1", port);
   }
 
-  private static Status.Code ask(int port, ChannelSecurity security) {
+  private static Status.Code ask(int port, ConnectionSecurity security) {
     ManagedChannel channel = security.secure(builder(port)).build();
     try {
       return ask(channel);

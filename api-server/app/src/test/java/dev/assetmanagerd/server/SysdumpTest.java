@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

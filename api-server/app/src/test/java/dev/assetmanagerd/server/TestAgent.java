@@ -3,10 +3,11 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.agent.catalog.StateFile;
+import dev.assetmanagerd.agent.catalog.CatalogStateFile;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.server.agent.AgentServer;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -93,7 +94,7 @@ final class TestAgent implements AutoCloseable {
 
   /** What the state file has; nothing if there is none. */
   AgentState saved() throws IOException {
-    return new StateFile(directory, "assetmanagerd", Clock.systemUTC())
+    return new CatalogStateFile(directory, "assetmanagerd", Clock.systemUTC())
         .read()
         .orElse(AgentState.getDefaultInstance());
   }

@@ -73,7 +73,7 @@ public final class TestNode {
     return environment;
   }
 
-  NodeConfig config() throws Exception {
+  public NodeConfig config() throws Exception {
     return NodeConfig.read(environment());
   }
 

@@ -14,9 +14,10 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.setup.StartException;
-import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ManagedChannel;
@@ -85,7 +86,7 @@ class TlsNodeTest {
       assertThat(statusOf(node, ClientTls.of(client))).isEqualTo(Status.Code.PERMISSION_DENIED);
       assertThat(statusOf(node, ClientTls.of(nodesOwn()))).isEqualTo(Status.Code.OK);
       assertThat(listed(node, ClientTls.of(client))).isEqualTo(Status.Code.OK);
-      assertThat(listed(node, ChannelSecurity.PLAIN)).isNotEqualTo(Status.Code.OK);
+      assertThat(listed(node, ConnectionSecurity.PLAIN)).isNotEqualTo(Status.Code.OK);
       assertThat(node.get(node.metricsPort, "/livez").body()).isEqualTo("ok\n");
       assertThat(node.get(node.metricsPort, "/metrics").body())
           .containsPattern("\nassetmanager_tls_certificate_expiry_timestamp_seconds [0-9.]+E9\n")
@@ -270,7 +271,7 @@ class TlsNodeTest {
         directory.resolve("tls/cert.pem"), authority.pem(), StandardOpenOption.APPEND);
     try (NodeServer running = NodeServer.start(config)) {
       assertThat(running.terminated()).isNotDone();
-      ChannelSecurity anonymous = ClientTls.trusting(client.authorities());
+      ConnectionSecurity anonymous = ClientTls.trusting(client.authorities());
       String url = "--endpoint=https://localhost:" + node.port;
       String trust = "--tls-ca=" + directory + "/tls/ca.pem";
 
@@ -293,10 +294,10 @@ class TlsNodeTest {
     OTHER_AUTHORITY
   }
 
-  private ChannelSecurity security(Wrong wrong) {
+  private ConnectionSecurity security(Wrong wrong) {
     return switch (wrong) {
       case NOT_WRONG -> ClientTls.of(nodesOwn());
-      case PLAIN -> ChannelSecurity.PLAIN;
+      case PLAIN -> ConnectionSecurity.PLAIN;
       case NO_NODE -> ClientTls.of(client);
       case OTHER_AUTHORITY -> ClientTls.of(stranger());
     };
@@ -390,7 +391,7 @@ class TlsNodeTest {
     return NettyChannelBuilder.forAddress("127.0.0.1", port);
   }
 
-  private static Status.Code statusOf(TestNode node, ChannelSecurity security) {
+  private static Status.Code statusOf(TestNode node, ConnectionSecurity security) {
     ManagedChannel channel = security.secure(builder(node.port)).build();
     try {
       return code(
@@ -403,7 +404,7 @@ class TlsNodeTest {
     }
   }
 
-  private static Status.Code listed(TestNode node, ChannelSecurity security) {
+  private static Status.Code listed(TestNode node, ConnectionSecurity security) {
     ManagedChannel channel = security.secure(builder(node.port)).build();
     try {
       return code(

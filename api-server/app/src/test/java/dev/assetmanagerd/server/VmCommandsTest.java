@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.io.MoreFiles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonElement;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.io.PrintWriter;

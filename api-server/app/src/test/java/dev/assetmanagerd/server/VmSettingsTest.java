@@ -7,8 +7,8 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.image.Ext4Header;
-import dev.assetmanagerd.manifest.SettingsFile;
-import dev.assetmanagerd.pull.Busybox;
+import dev.assetmanagerd.manifest.VmSettingsFile;
+import dev.assetmanagerd.pull.BusyboxFinder;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.TestLayer;
 import dev.assetmanagerd.rootfs.TestShell;
@@ -54,7 +54,7 @@ class VmSettingsTest extends SnapshotFixture {
   @BeforeAll
   void pullImages() throws Exception {
     try (web) {
-      assumeThat(Busybox.isInstalled() && Ext4Writer.problem().isEmpty()).isTrue();
+      assumeThat(BusyboxFinder.isInstalled() && Ext4Writer.problem().isEmpty()).isTrue();
       web.image("app", System.getProperty("os.arch"), new TestLayer().files("sbin/init").bytes());
       node.run("asset", "pull", "oci://" + web.host() + "/app", "--init", "--id=app");
       node.run("asset", "pull", "oci://" + web.host() + "/app", "--id=bare");
@@ -106,13 +106,13 @@ class VmSettingsTest extends SnapshotFixture {
     memory(agent, bytes(1, PAGE));
     assertThat(store(agent, "paused", MEMORY)).doesNotContain("warnings");
     ok(agent.prepare("paused"));
-    assertThat(agent.lastVm().resolve(SettingsFile.NAME)).content().contains(SECRET);
+    assertThat(agent.lastVm().resolve(VmSettingsFile.NAME)).content().contains(SECRET);
     ok(prepare(agent, "paused", "again", ""));
     assertThat(prepare(agent, "paused", "again", ", 'settings': {}").body())
         .contains("only to a boot");
-    assertThat(vm(agent, "again/" + SettingsFile.NAME)).content().doesNotContain(SECRET);
+    assertThat(vm(agent, "again/" + VmSettingsFile.NAME)).content().doesNotContain(SECRET);
     ok(prepare(agent, "paused", "again", ""));
-    assertThat(vm(agent, "again/" + SettingsFile.NAME)).content().contains(SECRET);
+    assertThat(vm(agent, "again/" + VmSettingsFile.NAME)).content().contains(SECRET);
   }
 
   @Test
@@ -183,7 +183,7 @@ class VmSettingsTest extends SnapshotFixture {
                 "@" + file,
                 "",
                 "${sys:user.name}"))
-        .contains(SettingsFile.NAME);
+        .contains(VmSettingsFile.NAME);
 
     assertThat(
             TestShell.run(
@@ -264,7 +264,7 @@ class VmSettingsTest extends SnapshotFixture {
   }
 
   private static VmSettings settingsIn(Path vm) throws IOException {
-    return SettingsFile.read(Files.readAllBytes(vm.resolve(SettingsFile.NAME))).orElseThrow();
+    return VmSettingsFile.read(Files.readAllBytes(vm.resolve(VmSettingsFile.NAME))).orElseThrow();
   }
 
   @ParameterizedTest
@@ -352,7 +352,7 @@ class VmSettingsTest extends SnapshotFixture {
 
     Ext4Header disk = Ext4Header.of(vm(agent, "new/data")).orElseThrow();
     assertThat(disk.label()).isEqualTo(Ext4Header.VOLUME_LABEL);
-    assertThat(vm(agent, "new/" + SettingsFile.NAME)).content().contains("UUID=" + disk.uuid());
+    assertThat(vm(agent, "new/" + VmSettingsFile.NAME)).content().contains("UUID=" + disk.uuid());
   }
 
   @Test
@@ -364,7 +364,7 @@ class VmSettingsTest extends SnapshotFixture {
     assertThat(vm(agent, "vm").toFile().setWritable(true, /* ownerOnly= */ false)).isTrue();
     Path link =
         Files.createLink(
-            vm(agent, "vm/" + SettingsFile.NAME), vm(agent, "other/" + SettingsFile.NAME));
+            vm(agent, "vm/" + VmSettingsFile.NAME), vm(agent, "other/" + VmSettingsFile.NAME));
 
     ok(VmFixture.prepareVm(agent, "linking", "vm", ""));
     assertThat(Files.getAttribute(link, "unix:nlink")).isEqualTo(2);

@@ -9,8 +9,9 @@ import com.google.common.collect.ObjectArrays;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.backup.BackupRestore;
-import dev.assetmanagerd.config.ConfigText;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.server.node.NodeServer;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
@@ -103,7 +104,7 @@ class WatchTest {
     assertThat(open.join()).contains("stopping; resume after position");
 
     Map<String, String> environment = node.environment();
-    environment.put(ConfigText.variable("CONSOLE_ENABLED"), "false");
+    environment.put(ConfigPrinter.variable("CONSOLE_ENABLED"), "false");
     try (NodeServer running = NodeServer.start(NodeConfig.read(environment))) {
       running.firstReady().join();
       assertThat(refusal("0")).contains("out_of_range", "try another node");

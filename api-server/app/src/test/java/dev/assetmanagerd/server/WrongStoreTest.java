@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.setup.OwnStore;
+import dev.assetmanagerd.setup.node.ConfiguredStoreCheck;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -28,7 +28,7 @@ class WrongStoreTest extends DrillFixture {
     createVms("web");
     run("web", "1");
     Path empty = nothing();
-    assertThat(OwnStore.mismatch(node.config())).isEmpty();
+    assertThat(ConfiguredStoreCheck.mismatch(node.config())).isEmpty();
 
     assertRefused(empty, "store repair");
 
@@ -163,7 +163,7 @@ class WrongStoreTest extends DrillFixture {
   }
 
   private void assertRefused(Path store, String reason) throws Exception {
-    assertThat(OwnStore.mismatch(NodeConfig.read(environment(store))).orElseThrow())
+    assertThat(ConfiguredStoreCheck.mismatch(NodeConfig.read(environment(store))).orElseThrow())
         .contains(reason);
     stopNode();
     List<Path> before = files(store);

@@ -3,11 +3,12 @@ package dev.assetmanagerd.setup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.backup.BackupDestination;
 import dev.assetmanagerd.backup.BackupManifest;
-import dev.assetmanagerd.backup.BackupPlace;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.TestNode;
+import dev.assetmanagerd.setup.node.BackupSetup;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.io.InputStream;
@@ -30,8 +31,8 @@ class BackupInBucketTest {
     String place = "s3://" + server.newBucket() + "/backups/of/prod";
     Path file = Files.write(directory.resolve("file"), new byte[300_000]);
     String location;
-    try (BackupPlace written =
-        Backups.openPlace(config(server, Map.of("BACKUP_LOCATION", place))).orElseThrow()) {
+    try (BackupDestination written =
+        BackupSetup.openPlace(config(server, Map.of("BACKUP_LOCATION", place))).orElseThrow()) {
       location = written.location("assetmanagerd-prod-1.tar.gz");
       written.put(
           file, location, new BackupManifest.Part(300_000, Hashing.sha256(file).digest().hex()));
@@ -39,7 +40,7 @@ class BackupInBucketTest {
     assertThat(location).isEqualTo(place + "/assetmanagerd-prod-1.tar.gz");
 
     NodeConfig restoring = config(server, Map.of());
-    try (InputStream in = Backups.open(restoring, location)) {
+    try (InputStream in = BackupSetup.open(restoring, location)) {
       assertThat(in.readAllBytes()).hasSize(300_000);
     }
     assertThatThrownBy(() -> read(restoring, place + "/none.tar.gz"))
@@ -52,7 +53,7 @@ class BackupInBucketTest {
   }
 
   private static void read(NodeConfig config, String location) throws IOException {
-    try (InputStream in = Backups.open(config, location)) {
+    try (InputStream in = BackupSetup.open(config, location)) {
       assertThat(in.readAllBytes()).isEmpty();
     }
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.TestNode;
+import dev.assetmanagerd.setup.node.BackupSetup;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
@@ -29,7 +30,7 @@ class BackupLocationStartTest {
     assertRefused(Map.of(LOCATION, "file://" + missing), missing.toString(), "no such directory");
     Path file = Files.writeString(directory.resolve("file"), "x");
     assertRefused(Map.of(LOCATION, "file://" + file), file.toString(), "no such directory");
-    Backups.openPlace(config(Map.of(LOCATION, "file://" + Files.createDirectory(missing))))
+    BackupSetup.openPlace(config(Map.of(LOCATION, "file://" + Files.createDirectory(missing))))
         .orElseThrow()
         .close();
   }
@@ -47,7 +48,7 @@ class BackupLocationStartTest {
                     bucket(server.endpoint(), "no-such-bucket"),
                     "s3://no-such-bucket/b",
                     "no such bucket"));
-    Backups.openPlace(config(bucket(server.endpoint(), bucket))).orElseThrow().close();
+    BackupSetup.openPlace(config(bucket(server.endpoint(), bucket))).orElseThrow().close();
   }
 
   @Test
@@ -56,7 +57,7 @@ class BackupLocationStartTest {
     try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       port = socket.getLocalPort();
     }
-    Backups.openPlace(config(bucket(URI.create("http://127.0.0.1:" + port), "backups")))
+    BackupSetup.openPlace(config(bucket(URI.create("http://127.0.0.1:" + port), "backups")))
         .orElseThrow()
         .close();
   }
@@ -83,7 +84,7 @@ class BackupLocationStartTest {
     NodeConfig config = config(more);
     var thrown =
         assertThatExceptionOfType(StartException.class)
-            .isThrownBy(() -> Backups.openPlace(config).orElseThrow().close())
+            .isThrownBy(() -> BackupSetup.openPlace(config).orElseThrow().close())
             .withMessageContaining("UNKEY_ASSETMANAGERD_" + LOCATION);
     for (String word : words) {
       thrown.withMessageContaining(word);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.server.TestNode;
+import dev.assetmanagerd.setup.node.BlobStores;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;

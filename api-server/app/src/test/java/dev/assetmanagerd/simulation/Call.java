@@ -8,7 +8,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
 import com.google.rpc.ErrorInfo;
-import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Threads;
@@ -96,7 +96,7 @@ record Call<Q extends Message, S extends Message>(
   /** Makes one attempt. Cancelling the future abandons it. */
   Future<S> begin(Duration timeout) {
     Metadata headers = new Metadata();
-    if (MethodRule.of(method).changes()) {
+    if (MethodAccessRule.of(method).changes()) {
       headers.put(CallHeaders.IDEMPOTENCY_KEY, key);
     }
     return ClientCalls.futureUnaryCall(

@@ -10,11 +10,11 @@ import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.PendingSnapshot;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import dev.assetmanagerd.setup.Closing;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.setup.ResourceCloser;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.vm.v1.HostState;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
@@ -60,8 +60,8 @@ final class SimulatedHost implements Callee, AutoCloseable {
   private final String id;
   private final Script script;
   private final Map<String, String> environment = new HashMap<>();
-  private final Closing process = new Closing();
-  private final Closing leftovers = new Closing();
+  private final ResourceCloser process = new ResourceCloser();
+  private final ResourceCloser leftovers = new ResourceCloser();
   private final AtomicReference<Duration> skipped = new AtomicReference<>(Duration.ZERO);
   private ThreadGroup threads;
   private HostAgent agent;
@@ -156,11 +156,11 @@ final class SimulatedHost implements Callee, AutoCloseable {
             config.settings(),
             new HostAgent.Resources(
                 builder -> builder.usePlaintext().eventLoopGroup(io).intercept(network),
-                ChannelSecurity.PLAIN,
+                ConnectionSecurity.PLAIN,
                 clock,
                 id + "-boot-" + boots,
                 Map.of(),
-                new Placement(roots, clock, process.add(new ReadyCopies(roots))),
+                new FilePlacer(roots, clock, process.add(new ReadyCopies(roots))),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),
                 breakpoints,

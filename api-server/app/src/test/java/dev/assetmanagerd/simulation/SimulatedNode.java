@@ -6,7 +6,7 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.server.RunningNode;
 import dev.assetmanagerd.server.TestNode;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.ResourceCloser;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
@@ -25,7 +25,7 @@ final class SimulatedNode implements Callee, AutoCloseable {
   final Path root;
   final Map<String, String> environment;
   volatile FailPoints failPoints = FailPoints.off();
-  private final Closing process = new Closing();
+  private final ResourceCloser process = new ResourceCloser();
   private volatile ManagedChannel channel;
 
   SimulatedNode(Path root) {

@@ -4,7 +4,7 @@ import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.ListMultimap;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.simulation.Script.Step;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ final class Site implements AutoCloseable {
   final List<Path> backups = new ArrayList<>();
   final List<Path> nodeDisks = new ArrayList<>();
   final ListMultimap<SimulatedHost, Path> hostDisks = ArrayListMultimap.create();
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
   private int names;
 
   /** An empty cluster on a used store does not serve the agents until it has recovered. */

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmRequest;
 import dev.assetmanagerd.vm.v1.PrepareVmResponse;
@@ -33,7 +33,7 @@ final class VmLife implements AutoCloseable {
   VmOracle oracle;
 
   private final Path directory;
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
   private final int memoryPages;
   private int images;
 

@@ -12,16 +12,16 @@ import dev.assetmanagerd.cli.asset.OpenUploadCommands;
 import dev.assetmanagerd.cli.asset.QuotaCommands;
 import dev.assetmanagerd.cli.backup.BackupCommands;
 import dev.assetmanagerd.cli.backup.BackupFiles;
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.cluster.AuditCommands;
 import dev.assetmanagerd.cli.cluster.CertificateCommands;
 import dev.assetmanagerd.cli.cluster.ClusterCommands;
 import dev.assetmanagerd.cli.cluster.ContextCommands;
 import dev.assetmanagerd.cli.help.CommandHelp;
-import dev.assetmanagerd.cli.help.UnknownCommand;
+import dev.assetmanagerd.cli.help.CommandSuggestions;
 import dev.assetmanagerd.cli.importer.ImportCommand;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.cli.lease.SessionCommands;
@@ -100,18 +100,18 @@ public final class CliCommands {
     addPreprocessors(root);
     CommandHelp.configure(root);
     return root.setCaseInsensitiveEnumValuesAllowed(true)
-        .registerConverter(Duration.class, new Values.Durations())
-        .registerConverter(Values.Label.class, new Values.Labels())
+        .registerConverter(Duration.class, new OptionConverters.Durations())
+        .registerConverter(OptionConverters.Label.class, new OptionConverters.Labels())
         .setParameterExceptionHandler(CliCommands::wrongUsage);
   }
 
   private static void addPreprocessors(CommandLine command) {
     if (command.getSubcommands().isEmpty()) {
-      AssetNames.addOption(command.getCommandSpec());
+      AssetNameResolver.addOption(command.getCommandSpec());
     } else if (command.getCommandSpec().options().stream()
         .anyMatch(option -> !option.usageHelp() && !option.versionHelp())) {
       // Other groups reject every option that stands before their subcommands.
-      LeadingOptions.passToSubcommands(command.getCommandSpec());
+      OptionReordering.passToSubcommands(command.getCommandSpec());
     }
     command.getSubcommands().values().forEach(CliCommands::addPreprocessors);
   }
@@ -127,7 +127,7 @@ public final class CliCommands {
       if (!word.startsWith("-") && !command.getSubcommands().isEmpty() && !rest.isEmpty()) {
         message = "there is no command \"" + word + '"';
         meant =
-            UnknownCommand.suggestions(command, rest).stream()
+            CommandSuggestions.suggestions(command, rest).stream()
                 .map(line -> '"' + line + '"')
                 .toList();
       }
@@ -135,14 +135,14 @@ public final class CliCommands {
       if (command.getCommandSpec().qualifiedName().matches(".* vm (create|update)")) {
         // Only the command that was typed has been loaded.
         CommandLine prepare = new CommandLine(VmCommands.class).getSubcommands().get("prepare");
-        message = UnknownCommand.misplacedOption(word, requireNonNull(prepare)).orElse(message);
+        message = CommandSuggestions.misplacedOption(word, requireNonNull(prepare)).orElse(message);
       }
     }
     command
         .getErr()
         .println(
             "error: %s; see \"%s --help\""
-                .formatted(Table.shown(message), command.getCommandSpec().qualifiedName()));
+                .formatted(TextTable.shown(message), command.getCommandSpec().qualifiedName()));
     return ExitCodes.USAGE;
   }
 

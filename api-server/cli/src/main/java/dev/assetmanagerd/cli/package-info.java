@@ -3,8 +3,8 @@
  *
  * <p>They use nothing else of a node, so other clients can do everything that they do.
  *
- * <p>To add a verb, extend {@code RemoteCommand}, {@code ChangeCommand} (it has an idempotency key)
- * or {@code PagedCommand}, and list the class in the {@code subcommands} of its noun.
+ * <p>To add a verb, extend {@code RemoteCommand}, {@code MutatingCommand} (it has an idempotency
+ * key) or {@code PagedCommand}, and list the class in the {@code subcommands} of its noun.
  */
 @NullMarked
 package dev.assetmanagerd.cli;

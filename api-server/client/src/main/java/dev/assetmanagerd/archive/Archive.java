@@ -2,7 +2,7 @@ package dev.assetmanagerd.archive;
 
 import com.google.common.io.ByteSource;
 import com.google.common.io.MoreFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

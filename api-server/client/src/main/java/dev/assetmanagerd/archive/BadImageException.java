@@ -1,6 +1,6 @@
 package dev.assetmanagerd.archive;
 
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 

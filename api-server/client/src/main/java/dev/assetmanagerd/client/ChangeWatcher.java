@@ -79,7 +79,7 @@ public final class ChangeWatcher {
 
   /** Reads the stream of one node, and returns the last position. */
   private String receive(Channel channel, Consumer<Change> listener, BooleanSupplier stop) {
-    Watchdog watchdog = new Watchdog();
+    FrozenNodeWatchdog watchdog = new FrozenNodeWatchdog();
     Iterator<WatchAssetsResponse> responses =
         watchdog.guard(
             () -> WatchServiceGrpc.newBlockingStub(channel).watchAssets(request.build()));

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.client;
 
 import dev.assetmanagerd.text.FileText;
-import dev.assetmanagerd.tls.ChannelSecurity;
 import dev.assetmanagerd.tls.ClientTls;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.SpiffeIdentity;
 import dev.assetmanagerd.tls.TlsFileException;
 import dev.assetmanagerd.tls.TlsFiles;
@@ -27,7 +27,7 @@ public final class Credentials {
   private Credentials() {}
 
   /** Mutual TLS with PEM files. */
-  public static ChannelSecurity fromFiles(TlsFiles files) {
+  public static ConnectionSecurity fromFiles(TlsFiles files) {
     try {
       return ClientTls.of(files.read(Clock.systemUTC()));
     } catch (TlsFileException e) {
@@ -36,7 +36,7 @@ public final class Credentials {
   }
 
   /** Mutual TLS with an identity from the SPIFFE Workload API. */
-  public static ChannelSecurity fromSpiffe(TlsFiles.Source socket) {
+  public static ConnectionSecurity fromSpiffe(TlsFiles.Source socket) {
     try (SpiffeIdentity source = SpiffeIdentity.open(socket, AGENT_TIMEOUT, Clock.systemUTC())) {
       return ClientTls.ofTrustDomain(source.current());
     } catch (WorkloadApiException e) {
@@ -45,7 +45,7 @@ public final class Credentials {
   }
 
   /** TLS without a client certificate. */
-  public static ChannelSecurity trusting(TlsFiles.Source authorities) {
+  public static ConnectionSecurity trusting(TlsFiles.Source authorities) {
     try {
       return ClientTls.trusting(TlsFiles.authorities(authorities));
     } catch (TlsFileException e) {
@@ -54,13 +54,13 @@ public final class Credentials {
   }
 
   /** A token may leave this host only over TLS. */
-  public static boolean maySendToken(ChannelSecurity security, List<Endpoint> nodes) {
-    return !security.equals(ChannelSecurity.PLAIN) || nodes.stream().allMatch(Endpoint::isLocal);
+  public static boolean maySendToken(ConnectionSecurity security, List<Endpoint> nodes) {
+    return !security.equals(ConnectionSecurity.PLAIN) || nodes.stream().allMatch(Endpoint::isLocal);
   }
 
   /** Adds the token in a file to every call. */
-  public static ChannelSecurity withToken(
-      ChannelSecurity security, List<Endpoint> nodes, TlsFiles.Source file) {
+  public static ConnectionSecurity withToken(
+      ConnectionSecurity security, List<Endpoint> nodes, TlsFiles.Source file) {
     if (!maySendToken(security, nodes)) {
       throw new IllegalArgumentException("tokens are not sent unencrypted");
     }

@@ -6,7 +6,7 @@ import com.google.common.base.Throwables;
 import com.google.rpc.ErrorInfo;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.model.ErrorInfos;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -53,7 +53,7 @@ public final class NodeClient implements AutoCloseable {
 
   private final List<Endpoint> endpoints;
   private final Deadline deadline;
-  private final ChannelSecurity security;
+  private final ConnectionSecurity security;
   private final Map<Endpoint, ManagedChannel> channels = new HashMap<>();
 
   /** The endpoint to ask first: the one that answered last. */
@@ -65,11 +65,11 @@ public final class NodeClient implements AutoCloseable {
    * @param endpoints at least one
    * @param timeout of all calls together
    */
-  public NodeClient(List<Endpoint> endpoints, Duration timeout, ChannelSecurity security) {
+  public NodeClient(List<Endpoint> endpoints, Duration timeout, ConnectionSecurity security) {
     this(endpoints, after(timeout), security);
   }
 
-  private NodeClient(List<Endpoint> endpoints, Deadline deadline, ChannelSecurity security) {
+  private NodeClient(List<Endpoint> endpoints, Deadline deadline, ConnectionSecurity security) {
     this.endpoints = List.copyOf(endpoints);
     this.deadline = deadline;
     this.security = security;
@@ -225,7 +225,7 @@ public final class NodeClient implements AutoCloseable {
       try {
         ManagedChannel channel = connected(endpoint);
         return probes && i < endpoints.size() - 1
-            ? new Watchdog()
+            ? new FrozenNodeWatchdog()
                 .guardWithProbes(
                     () -> call.apply(channel), () -> builder(endpoint, security).build())
             : call.apply(channel);
@@ -254,9 +254,11 @@ public final class NodeClient implements AutoCloseable {
   }
 
   /** Every channel of a command begins here. */
-  public static NettyChannelBuilder builder(Endpoint endpoint, ChannelSecurity security) {
+  public static NettyChannelBuilder builder(Endpoint endpoint, ConnectionSecurity security) {
     return security
-        .secure(LargeFrames.allow(NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port())))
+        .secure(
+            LargeHttp2Frames.allow(
+                NettyChannelBuilder.forAddress(endpoint.host(), endpoint.port())))
         .disableRetry() // it would keep chunks, whose buffer is used again
         .keepAliveTime(KEEP_ALIVE.toMillis(), TimeUnit.MILLISECONDS)
         .maxInboundMessageSize(MAX_RESPONSE_BYTES);

@@ -7,7 +7,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
@@ -16,9 +16,9 @@ import dev.assetmanagerd.set.v1.Proof;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementException;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -36,7 +36,7 @@ public final class Manifests {
   public static final long MAX_PACKED_FILE_BYTES = 1L << 40;
 
   /** Says which files of a directory belong to a set. */
-  public static final String FILE_NAME = Placement.MANIFEST;
+  public static final String FILE_NAME = FilePlacer.MANIFEST;
 
   public static final int MAX_FILES = 64;
 
@@ -93,7 +93,7 @@ public final class Manifests {
       throw ApiErrors.invalid(
           "variants", "each needs a file, and may have " + MAX_REQUIREMENTS + " requirements");
     }
-    variant.getRequiresMap().forEach(HostFacts::checkRequirement);
+    variant.getRequiresMap().forEach(HostProperties::checkRequirement);
     Set<String> names = new HashSet<>(Set.of(FILE_NAME));
     for (SetFile file : variant.getFilesList()) {
       check("files", file);
@@ -112,7 +112,7 @@ public final class Manifests {
   public static void check(String field, SetFile file) {
     String name = file.getName();
     try {
-      Placement.checkFileName(name);
+      FilePlacer.checkFileName(name);
     } catch (PlacementException e) {
       throw ApiErrors.invalid(field, String.valueOf(e.getMessage()));
     }
@@ -290,7 +290,7 @@ public final class Manifests {
   }
 
   public static String checksum(ByteString bytes) {
-    return HexFormat.of().formatHex(Digests.newSha256().digest(bytes.toByteArray()));
+    return HexFormat.of().formatHex(StreamDigester.newSha256().digest(bytes.toByteArray()));
   }
 
   /** Whether the bytes of a request's file must be uploaded. */

@@ -3,10 +3,10 @@ package dev.assetmanagerd.oci;
 import com.google.common.base.Strings;
 import com.google.common.io.ByteStreams;
 import dev.assetmanagerd.archive.Archive;
-import dev.assetmanagerd.archive.Choices;
+import dev.assetmanagerd.archive.ArchiveEntrySuggestions;
 import dev.assetmanagerd.archive.TarReader;
 import dev.assetmanagerd.archive.TarReader.Header;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.oci.Manifest.Descriptor;
 import dev.assetmanagerd.packing.Decompression;
@@ -29,7 +29,7 @@ import java.util.regex.Pattern;
  * @param position among the entries of that layer
  */
 public record ContainerDisk(
-    SavedImage image,
+    LocalContainerImage image,
     Platform platform,
     String name,
     String layer,
@@ -42,7 +42,7 @@ public record ContainerDisk(
   /**
    * Finds the disk of an image that has nothing else. Reads other images only to their first file.
    */
-  public static Optional<ContainerDisk> recognize(SavedImage image, Platform platform) {
+  public static Optional<ContainerDisk> recognize(LocalContainerImage image, Platform platform) {
     List<ContainerDisk> files;
     try {
       files = filesAt(DIRECTORY, image, platform, /* alone= */ true);
@@ -60,7 +60,7 @@ public record ContainerDisk(
    *
    * @param path of the disk, or of a directory that has only the disk
    */
-  public static ContainerDisk at(String path, SavedImage image, Platform platform)
+  public static ContainerDisk at(String path, LocalContainerImage image, Platform platform)
       throws IOException {
     return only(filesAt(Archive.normalized(path), image, platform, /* alone= */ false), path);
   }
@@ -77,7 +77,8 @@ public record ContainerDisk(
                   .formatted(
                       files.size(),
                       ApiErrors.quoted(path),
-                      Choices.of("--disk", files.stream().map(ContainerDisk::name).toList())));
+                      ArchiveEntrySuggestions.of(
+                          "--disk", files.stream().map(ContainerDisk::name).toList())));
     }
     return files.get(0);
   }
@@ -86,7 +87,7 @@ public record ContainerDisk(
    * @param alone whether to return nothing if the image has a file elsewhere
    */
   private static List<ContainerDisk> filesAt(
-      String path, SavedImage image, Platform platform, boolean alone) throws IOException {
+      String path, LocalContainerImage image, Platform platform, boolean alone) throws IOException {
     Map<String, ContainerDisk> files = new TreeMap<>();
     for (Descriptor layer : image.manifest(platform).checkedLayers()) {
       Map<String, ContainerDisk> added = new HashMap<>();

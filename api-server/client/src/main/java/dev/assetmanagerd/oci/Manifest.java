@@ -1,6 +1,6 @@
 package dev.assetmanagerd.oci;
 
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import io.grpc.StatusRuntimeException;
 import java.util.Comparator;
 import java.util.List;
@@ -99,17 +99,17 @@ public record Manifest(
   /** Throws unless the layers can be used. */
   public List<Descriptor> checkedLayers() {
     if (layers == null && Objects.equals(schemaVersion, 1)) {
-      throw SourceErrors.unusable(
+      throw ImageSourceErrors.unusable(
           "has Docker's retired schema 1; convert it with: skopeo copy --format oci");
     }
     if (layers == null || layers.isEmpty() || layers.size() > MAX_LAYERS) {
-      throw SourceErrors.unusable(
+      throw ImageSourceErrors.unusable(
           "has %d layers in a known format; 1 to %d are allowed"
               .formatted(layers == null ? 0 : layers.size(), MAX_LAYERS));
     }
     if (isContainerImage()
         && layers.stream().anyMatch(layer -> layer.mediaType().endsWith("+encrypted"))) {
-      throw SourceErrors.unusable("has encrypted layers; push the image without encryption");
+      throw ImageSourceErrors.unusable("has encrypted layers; push the image without encryption");
     }
     return layers;
   }

@@ -2,7 +2,7 @@ package dev.assetmanagerd.oci;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.Strings;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;

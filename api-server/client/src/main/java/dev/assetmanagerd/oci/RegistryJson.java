@@ -17,7 +17,7 @@ public final class RegistryJson {
   public static byte[] read(InputStream in) throws IOException {
     byte[] bytes = in.readNBytes(MAX_BYTES + 1);
     if (bytes.length > MAX_BYTES) {
-      throw SourceErrors.unusable(
+      throw ImageSourceErrors.unusable(
           "the registry or the archive has more than %d MiB of JSON".formatted(MAX_BYTES >> 20));
     }
     return bytes;
@@ -37,7 +37,7 @@ public final class RegistryJson {
     try {
       return Objects.requireNonNull(new Gson().fromJson(new String(json, UTF_8), type));
     } catch (RuntimeException e) { // Gson wraps what a constructor throws in a plain one
-      throw SourceErrors.unusable(
+      throw ImageSourceErrors.unusable(
           "the registry or the archive has an invalid " + type.getSimpleName());
     }
   }

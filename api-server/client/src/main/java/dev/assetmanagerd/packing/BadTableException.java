@@ -3,7 +3,7 @@ package dev.assetmanagerd.packing;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** A {@link PageTable} is damaged. It is only a cache, so the caller can do without it. */
+/** A {@link PageHashTable} is damaged. It is only a cache, so the caller can do without it. */
 public final class BadTableException extends IOException {
   private static final long serialVersionUID = 1L;
 

@@ -76,7 +76,7 @@ public enum Decompression {
       return new ZstdInputStream(in).setLongMax(31);
     }
     if (format.equals(Optional.of(GZIP))) {
-      return new PaddedGzip(in);
+      return new PaddedGzipStream(in);
     }
     return format.isEmpty()
         ? in

@@ -28,7 +28,7 @@ public final class LayerWriter {
    * @param pieces the lowest first; the last is the file's own pack
    * @param stack includes them
    */
-  public record Written(List<WrittenFile> pieces, LayerStack stack, PageScan.Result file) {
+  public record Written(List<UnflushedFile> pieces, LayerStack stack, PageHashScan.Result file) {
     /**
      * Describes the file for a manifest. It has as many of the parent's lowest members as it was
      * written on.
@@ -61,8 +61,8 @@ public final class LayerWriter {
   private final LayerStack below;
   private final IntFunction<Path> targets;
   private final long pieceBytes;
-  private final List<WrittenFile> pieces = new ArrayList<>();
-  private @Nullable SummedFile current;
+  private final List<UnflushedFile> pieces = new ArrayList<>();
+  private @Nullable CrcFileWriter current;
   private long pageBytes;
 
   /**
@@ -78,19 +78,19 @@ public final class LayerWriter {
    * Stores the pages that differ from the scan's table, which must describe the stack. On an empty
    * stack, it stores all pages.
    */
-  public Written write(PageScan scan) throws IOException {
+  public Written write(PageHashScan scan) throws IOException {
     boolean all = below.members() == 0;
     Preconditions.checkArgument(
         all ? !scan.source().isPartial() : scan.known().isPresent(), "pages would be missing");
     return write(scan, (covered, update) -> all ? update.row().present : update.changed());
   }
 
-  private Written write(PageScan scan, BiFunction<BitSet, PageHashes.Update, BitSet> choice)
+  private Written write(PageHashScan scan, BiFunction<BitSet, PageHashes.Update, BitSet> choice)
       throws IOException {
     long size = scan.source().sizeBytes();
     try {
       current = beginPiece(size);
-      PageScan.Result file =
+      PageHashScan.Result file =
           scan.run(
               (number, space, update) -> {
                 BitSet pages = choice.apply(space.covered, update);
@@ -118,10 +118,10 @@ public final class LayerWriter {
    * Replaces all layers above the stack. It checks their pages against the table of the whole file.
    * That cannot reveal a missing page, so the caller checks the layers' own checksums afterwards.
    */
-  public Written merge(Layers upper, PageTable table) throws IOException {
+  public Written merge(LayeredFile upper, PageHashTable table) throws IOException {
     Written merged =
         write(
-            new PageScan(upper, Optional.of(table), Optional.empty()),
+            new PageHashScan(upper, Optional.of(table), Optional.empty()),
             (covered, update) -> covered);
     if (!merged.file().digest().equals(table.digest())) {
       throw new BadPackException(
@@ -130,8 +130,8 @@ public final class LayerWriter {
     return merged;
   }
 
-  private SummedFile pieceWithSpace(long size) throws IOException {
-    SummedFile piece = Objects.requireNonNull(current);
+  private CrcFileWriter pieceWithSpace(long size) throws IOException {
+    CrcFileWriter piece = Objects.requireNonNull(current);
     if (piece.sizeBytes() - LayeredPack.HEADER_BYTES >= pieceBytes) {
       endPiece(unfinished(size));
       piece = beginPiece(size);
@@ -145,14 +145,14 @@ public final class LayerWriter {
         size, below.members() + pieces.size(), new LayerStack(below.plainBase(), List.of()), 0, "");
   }
 
-  private SummedFile beginPiece(long size) throws IOException {
-    SummedFile piece = new SummedFile(targets.apply(pieces.size()));
+  private CrcFileWriter beginPiece(long size) throws IOException {
+    CrcFileWriter piece = new CrcFileWriter(targets.apply(pieces.size()));
     piece.write(unfinished(size).header());
     return piece;
   }
 
   private void endPiece(LayeredPack pack) throws IOException {
-    SummedFile piece = Objects.requireNonNull(current);
+    CrcFileWriter piece = Objects.requireNonNull(current);
     piece.write(pack.trailer());
     pieces.add(piece.finish());
   }

@@ -69,7 +69,7 @@ public record LayeredPack(
 
   private static ByteBuffer read(FileChannel in, long offset, int length) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(length);
-    if (offset < 0 || !Segments.fill(in, bytes, offset)) {
+    if (offset < 0 || !SegmentReader.fill(in, bytes, offset)) {
       throw new BadPackException("the pack file ends too early");
     }
     return bytes.flip();
@@ -89,7 +89,7 @@ public record LayeredPack(
     int count = stack.generations().size();
     ByteBuffer bytes =
         ByteBuffer.allocate(Long.BYTES + count * GENERATION_BYTES + END_BYTES)
-            .putLong(Segments.END);
+            .putLong(SegmentReader.END);
     for (LayerStack.Generation one : stack.generations()) {
       bytes.putInt(one.members()).putLong(one.pageBytes()).put((byte) (one.shared() ? 1 : 0));
     }

@@ -9,7 +9,7 @@ import java.util.BitSet;
 import java.util.Optional;
 
 /** Gives the records of a pack. It does not verify their result. */
-final class PackReader implements Segments {
+final class PackReader implements SegmentReader {
   private final FileChannel in;
   private final long sizeBytes;
 
@@ -39,14 +39,14 @@ final class PackReader implements Segments {
   @Override
   public long next(long from) throws IOException {
     if (!atRecord) {
-      boolean whole = Segments.fill(in, head.clear(), offset);
+      boolean whole = SegmentReader.fill(in, head.clear(), offset);
       long number = head.position() < Long.BYTES ? 0 : head.getLong(0);
       if (!whole && number != END) {
         throw endsEarly();
       }
       if (number == END
           ? offset != endOffset
-          : (number <= upcoming || number >= Segments.count(sizeBytes))) {
+          : (number <= upcoming || number >= SegmentReader.count(sizeBytes))) {
         throw new BadPackException(
             "a record of the pack is out of order, or beyond the end of the file");
       }
@@ -69,7 +69,7 @@ final class PackReader implements Segments {
     atRecord = false;
     return (segment, space) -> {
       PackRecords records = space.records;
-      if (!Segments.fill(in, records.record().clear().limit(length), start)) {
+      if (!SegmentReader.fill(in, records.record().clear().limit(length), start)) {
         throw endsEarly();
       }
       records.applyTo(segment);

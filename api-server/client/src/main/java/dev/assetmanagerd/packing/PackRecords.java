@@ -12,18 +12,19 @@ import java.util.BitSet;
  * Writes and applies the changes of one segment at a time. This is stored format. For one thread.
  */
 final class PackRecords {
-  private static final int PAGE = Segments.PAGE_BYTES;
-  private static final int BITMAP_BYTES = Segments.PAGES / Byte.SIZE;
+  private static final int PAGE = SegmentReader.PAGE_BYTES;
+  private static final int BITMAP_BYTES = SegmentReader.PAGES / Byte.SIZE;
   private static final int ZSTD_LEVEL = 1;
   private static final byte[] ZEROS = new byte[PAGE];
 
   /** The number of the segment, both bitmaps, and the length of the data. */
   static final int HEAD_BYTES = Long.BYTES + 2 * BITMAP_BYTES + Integer.BYTES;
 
-  private final byte[] pages = new byte[Segments.BYTES];
+  private final byte[] pages = new byte[SegmentReader.BYTES];
 
   /** Has room for pages that grow when they are compressed. */
-  private final ByteBuffer record = ByteBuffer.allocate(Segments.BYTES + Segments.BYTES / 64);
+  private final ByteBuffer record =
+      ByteBuffer.allocate(SegmentReader.BYTES + SegmentReader.BYTES / 64);
 
   static boolean isZero(byte[] segment, int at) {
     return segment[at] == 0 && Arrays.equals(segment, at, at + PAGE, ZEROS, 0, PAGE);
@@ -68,8 +69,8 @@ final class PackRecords {
       (isZero(after, page * PAGE) ? zeroed : stored).set(page);
     }
     int length = stored.cardinality() * PAGE;
-    byte[] plain = length == Segments.BYTES ? after : pages;
-    if (length < Segments.BYTES) {
+    byte[] plain = length == SegmentReader.BYTES ? after : pages;
+    if (length < SegmentReader.BYTES) {
       for (int page = stored.nextSetBit(0), at = 0;
           page >= 0;
           page = stored.nextSetBit(page + 1), at += PAGE) {
@@ -128,13 +129,13 @@ final class PackRecords {
     BitSet stored = pages(record, true);
     int length = stored.cardinality() * PAGE;
     int size = length(record) - HEAD_BYTES;
-    byte[] target = length == Segments.BYTES ? segment : pages;
+    byte[] target = length == SegmentReader.BYTES ? segment : pages;
     if (size < length) {
       decompress(size, target, length);
     } else {
       System.arraycopy(record.array(), HEAD_BYTES, target, 0, size);
     }
-    if (length < Segments.BYTES) {
+    if (length < SegmentReader.BYTES) {
       for (int page = stored.nextSetBit(0), at = 0;
           page >= 0;
           page = stored.nextSetBit(page + 1), at += PAGE) {

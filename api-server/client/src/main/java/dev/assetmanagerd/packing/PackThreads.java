@@ -17,7 +17,7 @@ public final class PackThreads {
   public static final PackThreads SHARED =
       new PackThreads(Runtime.getRuntime().availableProcessors(), Runtime.getRuntime().maxMemory());
 
-  private static final long HEAP_BYTES_PER_THREAD = 4L * Segments.BYTES;
+  private static final long HEAP_BYTES_PER_THREAD = 4L * SegmentReader.BYTES;
   private static final Context.Key<Boolean> BACKGROUND =
       Context.keyWithDefault("background-packing", false);
 

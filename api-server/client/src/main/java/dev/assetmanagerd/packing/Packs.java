@@ -4,9 +4,9 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.file.ByteRangeList;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.file.EarlyFlush;
-import dev.assetmanagerd.storage.file.Ranges;
+import dev.assetmanagerd.storage.file.EarlyWriteback;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -71,7 +71,8 @@ public final class Packs {
    * Writes a pack into an existing file, and describes it like {@link #describe}. If the file
    * differs from the base in more than half of its data, the pack gets no base.
    */
-  public static SetFile write(Layers source, Optional<Base> base, Path target) throws IOException {
+  public static SetFile write(LayeredFile source, Optional<Base> base, Path target)
+      throws IOException {
     return write(source, base, target, ByteSink.NONE).file();
   }
 
@@ -80,10 +81,10 @@ public final class Packs {
    *
    * @param written gets the bytes of the pack
    */
-  public static Written write(Layers source, Optional<Base> base, Path target, ByteSink written)
-      throws IOException {
+  public static Written write(
+      LayeredFile source, Optional<Base> base, Path target, ByteSink written) throws IOException {
     CRC32C crc = new CRC32C();
-    Checksums whole = new Checksums(source.sizeBytes(), true);
+    SegmentChecksums whole = new SegmentChecksums(source.sizeBytes(), true);
     try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
       if (!writeRecords(source, base, out.position(HEADER_BYTES), target, crc, whole)) {
         return write(source, Optional.empty(), target, written);
@@ -113,20 +114,25 @@ public final class Packs {
 
   /** Returns false if the file differs too much from the base. */
   private static boolean writeRecords(
-      Layers source, Optional<Base> base, FileChannel out, Path target, CRC32C crc, Checksums whole)
+      LayeredFile source,
+      Optional<Base> base,
+      FileChannel out,
+      Path target,
+      CRC32C crc,
+      SegmentChecksums whole)
       throws IOException {
     long limit = base.isEmpty() ? Long.MAX_VALUE : source.dataBytes() / 2;
     AtomicLong changed = new AtomicLong();
-    try (EarlyFlush flush = new EarlyFlush(target)) {
-      SegmentLoop.run(
+    try (EarlyWriteback flush = new EarlyWriteback(target)) {
+      ParallelSegmentLoop.run(
           Optional.of(
               base.isEmpty()
-                  ? Layers.zeros()
-                  : Layers.ofBase(base.get().path(), base.get().packed())),
+                  ? LayeredFile.zeros()
+                  : LayeredFile.ofBase(base.get().path(), base.get().packed())),
           source,
           (number, space) -> {
-            Checksums.Part part = whole.measure(number, space.after);
-            BitSet pages = PackRecords.differences(space.before, space.after, Segments.BYTES);
+            SegmentChecksums.Part part = whole.measure(number, space.after);
+            BitSet pages = PackRecords.differences(space.before, space.after, SegmentReader.BYTES);
             boolean differs = !pages.isEmpty();
             int stored =
                 differs ? space.records.writeChecked(number, pages, space.after, space.before) : 0;
@@ -141,7 +147,7 @@ public final class Packs {
             };
           });
     }
-    append(ByteBuffer.allocate(Long.BYTES).putLong(0, Segments.END), out, crc);
+    append(ByteBuffer.allocate(Long.BYTES).putLong(0, SegmentReader.END), out, crc);
     return base.isEmpty() || changed.get() <= Math.min(limit, whole.dataBytes() / 2);
   }
 
@@ -157,10 +163,10 @@ public final class Packs {
 
   /** Returns the pages that a pack stores, or else those that it makes zeros. */
   public static List<SparseFiles.Data> pages(Path pack, boolean stored) throws IOException {
-    List<SparseFiles.Data> ranges = new Ranges();
+    List<SparseFiles.Data> ranges = new ByteRangeList();
     try (PackReader in = new PackReader(pack)) {
-      for (long number = in.next(0); number != Segments.END; number = in.next(number + 1)) {
-        Layers.addPages(ranges, number, in.pages(stored), Long.MAX_VALUE);
+      for (long number = in.next(0); number != SegmentReader.END; number = in.next(number + 1)) {
+        LayeredFile.addPages(ranges, number, in.pages(stored), Long.MAX_VALUE);
         var unused = in.take(number);
       }
     }
@@ -233,15 +239,15 @@ public final class Packs {
   /** The same for a pack of either format, with its members from the top down. */
   @CanIgnoreReturnValue
   public static int expand(SetFile expected, List<Path> members, Path target) throws IOException {
-    Layers file = open(expected, members);
+    LayeredFile file = open(expected, members);
     if (Manifests.isLayered(expected)) {
-      return new PageScan(file, Optional.empty(), Optional.empty())
+      return new PageHashScan(file, Optional.empty(), Optional.empty())
           .expand(expected, target)
           .crc()
           .orElseThrow();
     }
     Pack wanted = expected.getPack();
-    Checksums sums = new Checksums(file.sizeBytes(), true);
+    SegmentChecksums sums = new SegmentChecksums(file.sizeBytes(), true);
     file.writeTo(target, sums, wanted.getDataBytes());
     if (!sums.digest().equals(wanted.getSparseDigest())) {
       throw new BadPackException("the expanded file does not have the expected digest");
@@ -249,8 +255,8 @@ public final class Packs {
     return sums.crc();
   }
 
-  /** Like {@link Layers#ofPack}, but compares the pack's header with its manifest. */
-  public static Layers open(SetFile expected, List<Path> members) throws IOException {
+  /** Like {@link LayeredFile#ofPack}, but compares the pack's header with its manifest. */
+  public static LayeredFile open(SetFile expected, List<Path> members) throws IOException {
     Pack.Builder wanted = expected.getPack().toBuilder().clearBaseId();
     if (Manifests.isLayered(expected)) {
       wanted.clearLayers().clearBaseChecksum().clearBasePacked();
@@ -260,7 +266,7 @@ public final class Packs {
         || header.getSizeBytes() != expected.getSizeBytes()) {
       throw new BadPackException("the pack's header differs from the manifest");
     }
-    return Layers.ofPack(members);
+    return LayeredFile.ofPack(members);
   }
 
   /**
@@ -274,13 +280,14 @@ public final class Packs {
         (in.readLong() == LayeredPack.MAGIC ? LayeredPack.HEADER_BYTES : HEADER_BYTES)
             - Long.BYTES);
     for (long number = in.readLong();
-        number >= 0 && number < Segments.count(start.length);
+        number >= 0 && number < SegmentReader.count(start.length);
         number = in.readLong()) {
       records.readAfterNumber(in);
-      int offset = Math.toIntExact(number * Segments.BYTES);
-      byte[] segment = Arrays.copyOfRange(start, offset, offset + Segments.BYTES);
+      int offset = Math.toIntExact(number * SegmentReader.BYTES);
+      byte[] segment = Arrays.copyOfRange(start, offset, offset + SegmentReader.BYTES);
       records.applyTo(segment);
-      System.arraycopy(segment, 0, start, offset, Math.min(Segments.BYTES, start.length - offset));
+      System.arraycopy(
+          segment, 0, start, offset, Math.min(SegmentReader.BYTES, start.length - offset));
     }
   }
 }

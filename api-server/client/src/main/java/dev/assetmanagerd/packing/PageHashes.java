@@ -1,6 +1,6 @@
 package dev.assetmanagerd.packing;
 
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -9,14 +9,14 @@ import java.util.Arrays;
 import java.util.BitSet;
 
 /**
- * One row of a {@link PageTable}: the pages of one segment that are not zeros. Its bytes are the
- * segment's number, its hash, a bitmap of those pages, their hashes, and their fingerprints.
+ * One row of a {@link PageHashTable}: the pages of one segment that are not zeros. Its bytes are
+ * the segment's number, its hash, a bitmap of those pages, their hashes, and their fingerprints.
  */
 final class PageHashes {
   private static final int HASH_BYTES = 32;
   private static final int BITMAP_AT = Long.BYTES + HASH_BYTES;
-  static final int HEAD_BYTES = BITMAP_AT + Segments.PAGES / Byte.SIZE;
-  static final int BYTES_PER_PAGE = HASH_BYTES + Fingerprints.BYTES;
+  static final int HEAD_BYTES = BITMAP_AT + SegmentReader.PAGES / Byte.SIZE;
+  static final int BYTES_PER_PAGE = HASH_BYTES + PageFingerprints.BYTES;
   static final PageHashes NONE = new PageHashes(0, new BitSet());
 
   final BitSet present;
@@ -50,21 +50,21 @@ final class PageHashes {
   record Update(PageHashes row, BitSet changed) {}
 
   /** Compares some pages of a segment with this row. The other pages count as unchanged. */
-  Update update(long number, byte[] segment, BitSet pages, Fingerprints fingerprints) {
+  Update update(long number, byte[] segment, BitSet pages, PageFingerprints fingerprints) {
     BitSet changed = new BitSet();
     if (pages.isEmpty()) {
       return new Update(this, changed);
     }
     BitSet now = (BitSet) present.clone();
     for (int page = pages.nextSetBit(0); page >= 0; page = pages.nextSetBit(page + 1)) {
-      now.set(page, !PackRecords.isZero(segment, page * Segments.PAGE_BYTES));
+      now.set(page, !PackRecords.isZero(segment, page * SegmentReader.PAGE_BYTES));
     }
     PageHashes next = new PageHashes(number, now);
-    for (int page = 0, from = 0, to = 0; page < Segments.PAGES; page++) {
+    for (int page = 0, from = 0, to = 0; page < SegmentReader.PAGES; page++) {
       boolean was = present.get(page);
       boolean is = now.get(page);
-      int oldAt = fingerprintsAt + from * Fingerprints.BYTES;
-      int newAt = next.fingerprintsAt + to * Fingerprints.BYTES;
+      int oldAt = fingerprintsAt + from * PageFingerprints.BYTES;
+      int newAt = next.fingerprintsAt + to * PageFingerprints.BYTES;
       boolean same = was == is;
       if (is && pages.get(page)) {
         fingerprints.put(segment, page, next.bytes, newAt);
@@ -73,12 +73,12 @@ final class PageHashes {
                 && Arrays.equals(
                     bytes,
                     oldAt,
-                    oldAt + Fingerprints.BYTES,
+                    oldAt + PageFingerprints.BYTES,
                     next.bytes,
                     newAt,
-                    newAt + Fingerprints.BYTES);
+                    newAt + PageFingerprints.BYTES);
       } else if (is) {
-        System.arraycopy(bytes, oldAt, next.bytes, newAt, Fingerprints.BYTES);
+        System.arraycopy(bytes, oldAt, next.bytes, newAt, PageFingerprints.BYTES);
       }
       if (!same) {
         changed.set(page);
@@ -96,12 +96,12 @@ final class PageHashes {
     if (changed.isEmpty()) {
       return;
     }
-    MessageDigest sha256 = Digests.newSha256();
+    MessageDigest sha256 = StreamDigester.newSha256();
     for (int page = present.nextSetBit(0), index = 0;
         page >= 0;
         page = present.nextSetBit(page + 1), index++) {
       if (changed.get(page)) {
-        sha256.update(segment, page * Segments.PAGE_BYTES, Segments.PAGE_BYTES);
+        sha256.update(segment, page * SegmentReader.PAGE_BYTES, SegmentReader.PAGE_BYTES);
         System.arraycopy(sha256.digest(), 0, bytes, hashAt(index), HASH_BYTES);
       }
     }
@@ -115,7 +115,7 @@ final class PageHashes {
 
   /** The bytes of its pages, if the file ends so many bytes after the segment's start. */
   int dataBytes(int length) {
-    return present.cardinality() * Segments.PAGE_BYTES
-        - Math.max(0, present.length() * Segments.PAGE_BYTES - length);
+    return present.cardinality() * SegmentReader.PAGE_BYTES
+        - Math.max(0, present.length() * SegmentReader.PAGE_BYTES - length);
   }
 }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.packing;
 
-import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.EarlyWriteback;
 import dev.assetmanagerd.storage.file.Preallocation;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.Closeable;
@@ -20,12 +20,12 @@ final class PageWriter implements Closeable {
   private static final Semaphore LARGE_WRITES = new Semaphore(4, true);
 
   private static final long LARGE_BYTES = 16 << 20;
-  private static final int PAGE = Segments.PAGE_BYTES;
+  private static final int PAGE = SegmentReader.PAGE_BYTES;
 
   private final Path path;
   private final RandomAccessFile out;
-  private final EarlyFlush flush;
-  private final Layers source;
+  private final EarlyWriteback flush;
+  private final LayeredFile source;
   private final boolean patches;
   private final long maxDataBytes;
   private final boolean large;
@@ -34,12 +34,12 @@ final class PageWriter implements Closeable {
   /**
    * @param patches whether the file has an earlier version. Otherwise it is emptied
    */
-  PageWriter(Path path, Layers source, boolean patches, long maxDataBytes) throws IOException {
+  PageWriter(Path path, LayeredFile source, boolean patches, long maxDataBytes) throws IOException {
     this.patches = patches;
     this.path = path;
     this.source = source;
     this.maxDataBytes = maxDataBytes;
-    this.flush = new EarlyFlush(path);
+    this.flush = new EarlyWriteback(path);
     this.out = new RandomAccessFile(path.toFile(), "rw");
     try {
       if (!patches && out.length() > 0) {
@@ -58,8 +58,8 @@ final class PageWriter implements Closeable {
 
   /** Synchronized, because concurrent writers of one file would only spin on a kernel lock. */
   synchronized void write(long number, byte[] segment, BitSet pages) throws IOException {
-    long origin = number * Segments.BYTES;
-    int length = (int) Math.min(Segments.BYTES, source.sizeBytes() - origin);
+    long origin = number * SegmentReader.BYTES;
+    int length = (int) Math.min(SegmentReader.BYTES, source.sizeBytes() - origin);
     int first = pages.nextSetBit(0);
     while (first >= 0 && first * PAGE < length) {
       boolean zeros = PackRecords.isZero(segment, first * PAGE);

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.v1.PackedChunk;
@@ -17,9 +17,9 @@ import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.index.ByteCounts;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.transfer.v1.FindBaseRequest;
 import dev.assetmanagerd.transfer.v1.FindBaseResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -61,7 +61,7 @@ public final class SetUpload {
   private final MethodDescriptor<UploadSetRequest, CreateSetResponse> method;
   private final CreateSetRequest request;
   private final List<NewFile> files;
-  private final ByteCounts counts;
+  private final TransferByteCounts counts;
   private final Map<Path, String> sparseDigests = new HashMap<>();
   private boolean plain;
 
@@ -74,7 +74,7 @@ public final class SetUpload {
       MethodDescriptor<UploadSetRequest, CreateSetResponse> method,
       CreateSetRequest request,
       List<NewFile> files,
-      ByteCounts counts) {
+      TransferByteCounts counts) {
     this.method = method;
     this.request = request;
     this.files = files;
@@ -150,19 +150,20 @@ public final class SetUpload {
       throws IOException, StatusException, InterruptedException {
     FileVersion before = FileVersion.of(file.path());
     long size = Files.size(file.path());
-    Digests digests = size < SparseDigest.MIN_BLOB_BYTES ? Digests.sha256() : Digests.sparse();
+    StreamDigester digests =
+        size < SparseDigest.MIN_BLOB_BYTES ? StreamDigester.sha256() : StreamDigester.sparse();
     try (SparseReader in = SparseReader.open(file.path(), 0);
-        BaseBlocks base = plain ? null : baseOf(channel, file)) {
-      Packer packer =
-          new Packer(
+        BaseBlockMatcher base = plain ? null : baseOf(channel, file)) {
+      ChunkPacker packer =
+          new ChunkPacker(
               in,
               plain || Manifests.files(request.getManifest()).stream().anyMatch(SetFile::hasPack)
                   ? Packing.PACKING_ZEROS
                   : Packing.PACKING_ZSTD,
               0,
               size,
-              Packer.CHUNK_BYTES,
-              base == null ? Packer.Sources.NONE : base,
+              ChunkPacker.CHUNK_BYTES,
+              base == null ? ChunkPacker.Sources.NONE : base,
               counts);
       PackedChunk chunk;
       while ((chunk = packer.next(seen.andThen(digests))) != null) {
@@ -188,7 +189,7 @@ public final class SetUpload {
               + file.path()
               + " has changed during the upload; upload it again when it is complete");
     }
-    Digests.Result found = digests.finish();
+    StreamDigester.Result found = digests.finish();
     sparseDigests.put(file.path(), found.sparse());
     return call.write(
         UploadSetRequest.newBuilder()
@@ -196,7 +197,7 @@ public final class SetUpload {
             .build());
   }
 
-  private static @Nullable BaseBlocks baseOf(Channel channel, NewFile file) {
+  private static @Nullable BaseBlockMatcher baseOf(Channel channel, NewFile file) {
     if (file.baseId().isEmpty()) {
       return null;
     }
@@ -205,7 +206,7 @@ public final class SetUpload {
           TransferServiceGrpc.newBlockingStub(channel)
               .findBase(FindBaseRequest.newBuilder().setBase(file.baseId()).build());
       Asset base = messages.next().getAsset();
-      return messages.hasNext() ? new BaseBlocks(base, messages) : null;
+      return messages.hasNext() ? new BaseBlockMatcher(base, messages) : null;
     } catch (IOException | StatusRuntimeException e) {
       return null; // all data is sent
     }

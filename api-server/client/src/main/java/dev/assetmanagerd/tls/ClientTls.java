@@ -16,7 +16,7 @@ public final class ClientTls {
    *
    * @throws IllegalArgumentException if TLS cannot use the identity
    */
-  public static ChannelSecurity of(TlsIdentity identity) {
+  public static ConnectionSecurity of(TlsIdentity identity) {
     try {
       SslContext context =
           GrpcSslContexts.forClient()
@@ -34,7 +34,7 @@ public final class ClientTls {
    *
    * @throws IllegalArgumentException if TLS cannot use the authorities
    */
-  public static ChannelSecurity trusting(List<X509Certificate> authorities) {
+  public static ConnectionSecurity trusting(List<X509Certificate> authorities) {
     try {
       SslContext context = GrpcSslContexts.forClient().trustManager(authorities).build();
       return channel -> channel.sslContext(context);
@@ -46,10 +46,10 @@ public final class ClientTls {
   /**
    * Mutual TLS that accepts every server of the client's own trust domain, whatever its host name.
    */
-  public static ChannelSecurity ofTrustDomain(TlsIdentity identity) {
+  public static ConnectionSecurity ofTrustDomain(TlsIdentity identity) {
     return new NodeTls(
             new Constant(identity),
-            PeerRules.byTrustDomain(identity.certificate()),
+            PeerCertificateRules.byTrustDomain(identity.certificate()),
             List.of("TLSv1.3", "TLSv1.2"))
         .toNodes();
   }

@@ -35,12 +35,12 @@ public final class NodeTls implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(NodeTls.class);
 
   private final TlsIdentitySource source;
-  private final PeerRules rules;
+  private final PeerCertificateRules rules;
   private final List<String> protocols;
   private final AdvancedTlsX509KeyManager keys = new AdvancedTlsX509KeyManager();
   private final AdvancedTlsX509TrustManager nodes;
   private final AdvancedTlsX509TrustManager known;
-  private final ChannelSecurity toNodes;
+  private final ConnectionSecurity toNodes;
   private final boolean ofNode;
 
   /**
@@ -49,7 +49,7 @@ public final class NodeTls implements AutoCloseable {
    * @param protocols accepted versions of TLS, such as {@code TLSv1.3}
    * @throws IllegalStateException if this Java runtime does not support TLS as needed
    */
-  public NodeTls(TlsIdentitySource source, PeerRules rules, List<String> protocols) {
+  public NodeTls(TlsIdentitySource source, PeerCertificateRules rules, List<String> protocols) {
     this(source, rules, protocols, true);
   }
 
@@ -57,7 +57,10 @@ public final class NodeTls implements AutoCloseable {
    * @param ofNode false for an agent, whose certificate must not be a node's
    */
   public NodeTls(
-      TlsIdentitySource source, PeerRules rules, List<String> protocols, boolean ofNode) {
+      TlsIdentitySource source,
+      PeerCertificateRules rules,
+      List<String> protocols,
+      boolean ofNode) {
     this.ofNode = ofNode;
     this.source = source;
     this.rules = rules;
@@ -72,7 +75,7 @@ public final class NodeTls implements AutoCloseable {
     }
   }
 
-  private ChannelSecurity trustingServers(AdvancedTlsX509TrustManager servers) {
+  private ConnectionSecurity trustingServers(AdvancedTlsX509TrustManager servers) {
     try {
       SslContext context =
           GrpcSslContexts.forClient()
@@ -113,7 +116,7 @@ public final class NodeTls implements AutoCloseable {
     }
     keys.updateIdentityCredentials(
         identity.chain().toArray(X509Certificate[]::new), identity.key());
-    OwnCertificate.objection(identity, rules)
+    OwnCertificateCheck.objection(identity, rules)
         .filter(why -> ofNode)
         .ifPresent(why -> log.warn("other nodes would refuse this node's certificate: {}", why));
   }
@@ -137,12 +140,12 @@ public final class NodeTls implements AutoCloseable {
   }
 
   /** Connections to other nodes. */
-  public ChannelSecurity toNodes() {
+  public ConnectionSecurity toNodes() {
     return toNodes;
   }
 
   /** Connections to any server of a trusted authority. */
-  public ChannelSecurity toKnown() {
+  public ConnectionSecurity toKnown() {
     return trustingServers(known);
   }
 
@@ -166,7 +169,7 @@ public final class NodeTls implements AutoCloseable {
    * would accept it.
    */
   public Optional<String> objection() {
-    return OwnCertificate.objection(identity(), rules);
+    return OwnCertificateCheck.objection(identity(), rules);
   }
 
   /** Trusts nodes and all other known clients. */

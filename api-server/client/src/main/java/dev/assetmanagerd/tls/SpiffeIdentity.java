@@ -35,7 +35,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
 
   private final TlsFiles.Source socket;
   private final Clock clock;
-  private final WorkloadApi api;
+  private final SpiffeWorkloadClient api;
   private final CountDownLatch given = new CountDownLatch(1);
   private volatile @Nullable TlsIdentity current;
   private volatile boolean withdrawn;
@@ -66,7 +66,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
   private SpiffeIdentity(TlsFiles.Source socket, Clock clock) {
     this.socket = socket;
     this.clock = clock;
-    this.api = new WorkloadApi(socket.path());
+    this.api = new SpiffeWorkloadClient(socket.path());
   }
 
   /**
@@ -145,7 +145,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
 
   private synchronized void received(X509SVIDResponse response) {
     try {
-      TlsIdentity identity = Svids.identity(response, clock);
+      TlsIdentity identity = SpiffeSvidParser.identity(response, clock);
       retries = 0;
       reportedExpiry = false;
       take(identity);
@@ -229,7 +229,7 @@ public final class SpiffeIdentity implements TlsIdentitySource {
   }
 
   /** A request to the agent. Passes on answers only while it is the current one. */
-  private final class Request implements WorkloadApi.Answers {
+  private final class Request implements SpiffeWorkloadClient.Answers {
     private @Nullable ClientCall<?, ?> call;
 
     @Override

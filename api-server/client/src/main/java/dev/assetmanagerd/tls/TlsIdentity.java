@@ -49,7 +49,7 @@ public record TlsIdentity(
   public String toString() {
     return "%s, serial number %s, valid until %s, trusting %s"
         .formatted(
-            PeerNames.holder(certificate()),
+            NodeCertificateNames.holder(certificate()),
             certificate().getSerialNumber().toString(16),
             expiry(),
             authorities.stream()

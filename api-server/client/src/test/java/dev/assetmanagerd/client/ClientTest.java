@@ -3,7 +3,7 @@ package dev.assetmanagerd.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.TlsFiles;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -24,14 +24,14 @@ class ClientTest {
   @Test
   void aTokenForOtherHostsNeedsTls() {
     var token = new TlsFiles.Source("token", Path.of("unread"));
-    assertThatThrownBy(() -> Credentials.withToken(ChannelSecurity.PLAIN, NODES, token))
+    assertThatThrownBy(() -> Credentials.withToken(ConnectionSecurity.PLAIN, NODES, token))
         .hasMessage("tokens are not sent unencrypted");
   }
 
   @Test
   void retriesTakeTurnsAmongTheNodesAndEndAtAnotherFailure() {
     List<String> asked = new ArrayList<>();
-    try (NodeClient client = new NodeClient(NODES, Duration.ofHours(1), ChannelSecurity.PLAIN)) {
+    try (NodeClient client = new NodeClient(NODES, Duration.ofHours(1), ConnectionSecurity.PLAIN)) {
       assertThatThrownBy(
               () ->
                   client.retry(
@@ -51,7 +51,7 @@ class ClientTest {
 
   @Test
   void retriesEndAtTheDeadlineOfTheClient() {
-    try (NodeClient client = new NodeClient(NODES, Duration.ZERO, ChannelSecurity.PLAIN)) {
+    try (NodeClient client = new NodeClient(NODES, Duration.ZERO, ConnectionSecurity.PLAIN)) {
       assertThatThrownBy(
               () ->
                   client.retry(

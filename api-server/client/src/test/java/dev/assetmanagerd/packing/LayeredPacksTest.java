@@ -30,18 +30,18 @@ class LayeredPacksTest {
     return directory.resolve("file" + names++);
   }
 
-  private Layers plain(byte[] bytes) throws IOException {
-    return Layers.of(Files.write(newPath(), bytes));
+  private LayeredFile plain(byte[] bytes) throws IOException {
+    return LayeredFile.of(Files.write(newPath(), bytes));
   }
 
-  private LayerWriter.Written write(byte[] bytes, LayerStack below, Optional<PageTable> known)
+  private LayerWriter.Written write(byte[] bytes, LayerStack below, Optional<PageHashTable> known)
       throws IOException {
     return new LayerWriter(below, piece -> newPath(), 1)
-        .write(new PageScan(plain(bytes), known, Optional.of(newPath())));
+        .write(new PageHashScan(plain(bytes), known, Optional.of(newPath())));
   }
 
-  private static PageTable table(PageScan.Result result) throws IOException {
-    return PageTable.open(result.table().orElseThrow().path());
+  private static PageHashTable table(PageHashScan.Result result) throws IOException {
+    return PageHashTable.open(result.table().orElseThrow().path());
   }
 
   private byte[] expand(List<Path> members) throws IOException {
@@ -62,10 +62,12 @@ class LayeredPacksTest {
             .toBuilder()
             .setChecksum("cd".repeat(32))
             .build();
-    PageTable known =
+    PageHashTable known =
         table(
-            new PageScan(
-                    Layers.ofPack(List.of(pack, base)), Optional.empty(), Optional.of(newPath()))
+            new PageHashScan(
+                    LayeredFile.ofPack(List.of(pack, base)),
+                    Optional.empty(),
+                    Optional.of(newPath()))
                 .run());
     bytes = Arrays.copyOf(bytes, (1 << 20) + 5);
     Arrays.fill(bytes, PAGE, 2 * PAGE, (byte) 0);
@@ -95,7 +97,8 @@ class LayeredPacksTest {
   @Test
   void anyVersionIsMadeExactlyFromAnyOtherOrRejected() throws IOException {
     @SuppressWarnings("ArrayRecordComponent") // versions are never compared
-    record Version(byte[] bytes, LayerStack stack, Optional<PageTable> table, List<Path> members) {}
+    record Version(
+        byte[] bytes, LayerStack stack, Optional<PageHashTable> table, List<Path> members) {}
     Random random = new Random(Long.getLong("shortcuts.seed", 1));
     List<Version> versions = new ArrayList<>();
     Version parent =
@@ -122,12 +125,13 @@ class LayeredPacksTest {
         if (had.bytes().length > wanted.bytes().length) {
           continue;
         }
-        PageScan whole =
-            new PageScan(Layers.ofPack(wanted.members()), had.table(), Optional.of(newPath()));
+        PageHashScan whole =
+            new PageHashScan(
+                LayeredFile.ofPack(wanted.members()), had.table(), Optional.of(newPath()));
         Path target = newPath();
-        PageTable derived = table(whole.expand(file, target));
+        PageHashTable derived = table(whole.expand(file, target));
         assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
-        assertThat(PageScan.changes(Layers.of(target), derived).ranges()).isEmpty();
+        assertThat(PageHashScan.changes(LayeredFile.of(target), derived).ranges()).isEmpty();
         whole.patch(file, Files.write(target, had.bytes()));
         assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
 
@@ -135,7 +139,8 @@ class LayeredPacksTest {
             wanted.members().stream().filter(member -> !had.members().contains(member)).toList();
         try {
           if (!upper.isEmpty()) {
-            new PageScan(Layers.unchanged().withPacks(upper), had.table(), Optional.empty())
+            new PageHashScan(
+                    LayeredFile.unchanged().withPacks(upper), had.table(), Optional.empty())
                 .patch(file, Files.write(target, had.bytes()));
             assertThat(Files.readAllBytes(target)).isEqualTo(wanted.bytes());
           }
@@ -153,10 +158,11 @@ class LayeredPacksTest {
   @Test
   void mediumLayersAreSplitOnlyWhileMembersAreSpare() {
     List<SetFile> set = List.of(SetFile.newBuilder().setSizeBytes(4L << 30).build());
-    assertThat(PackSizes.pieceBytes(set, 96 << 20, 200) >> 20).isEqualTo(16);
-    assertThat(PackSizes.pieceBytes(set, 512 << 20, 200) >> 20).isEqualTo(66);
-    assertThat(PackSizes.pieceBytes(set, 3L << 30, 200) >> 20).isEqualTo(128);
-    assertThat(PackSizes.pieceBytes(set, 96 << 20, 20)).isEqualTo(Packs.maxBytes(96 << 20));
+    assertThat(PackSizeThresholds.pieceBytes(set, 96 << 20, 200) >> 20).isEqualTo(16);
+    assertThat(PackSizeThresholds.pieceBytes(set, 512 << 20, 200) >> 20).isEqualTo(66);
+    assertThat(PackSizeThresholds.pieceBytes(set, 3L << 30, 200) >> 20).isEqualTo(128);
+    assertThat(PackSizeThresholds.pieceBytes(set, 96 << 20, 20))
+        .isEqualTo(Packs.maxBytes(96 << 20));
   }
 
   @Test
@@ -180,11 +186,11 @@ class LayeredPacksTest {
 
   @Test
   void fingerprintsDependOnEveryBit() {
-    Fingerprints fingerprints = Fingerprints.random();
+    PageFingerprints fingerprints = PageFingerprints.random();
     Set<ByteBuffer> seen = new HashSet<>();
     byte[] page = new byte[PAGE];
     for (int bit = 0; bit < PAGE * 8; bit++) {
-      byte[] fingerprint = new byte[Fingerprints.BYTES];
+      byte[] fingerprint = new byte[PageFingerprints.BYTES];
       page[bit / 8] = (byte) (1 << (bit % 8));
       fingerprints.put(page, 0, fingerprint, 0);
       page[bit / 8] = 0;
@@ -218,7 +224,7 @@ class LayeredPacksTest {
   void stackIsFullBeforeItsTrailerOverflows() throws IOException {
     byte[] bytes = {1};
     LayerWriter.Written first = write(bytes, LayerStack.EMPTY, Optional.empty());
-    Optional<PageTable> known = Optional.of(table(first.file()));
+    Optional<PageHashTable> known = Optional.of(table(first.file()));
     LayerStack tall =
         new LayerStack(false, Collections.nCopies(254, first.stack().generations().get(0)));
 

@@ -9,7 +9,7 @@ import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.PackedChunk.Run;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,18 +23,19 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class PackingTest {
-  private static final Packer.Sources NO_BASE = (position, block) -> Packer.Sources.DATA;
+  private static final ChunkPacker.Sources NO_BASE = (position, block) -> ChunkPacker.Sources.DATA;
 
-  private final ByteCounts counts = new ByteCounts();
+  private final TransferByteCounts counts = new TransferByteCounts();
 
   private List<PackedChunk> pack(
-      Packing packing, byte[] blob, int offset, int chunkBytes, Packer.Sources sources)
+      Packing packing, byte[] blob, int offset, int chunkBytes, ChunkPacker.Sources sources)
       throws IOException {
 
     ReadableByteChannel in =
         Channels.newChannel(new ByteArrayInputStream(blob, offset, blob.length));
     List<PackedChunk> chunks = new ArrayList<>();
-    Packer packer = new Packer(in, packing, offset, Long.MAX_VALUE, chunkBytes, sources, counts);
+    ChunkPacker packer =
+        new ChunkPacker(in, packing, offset, Long.MAX_VALUE, chunkBytes, sources, counts);
     PackedChunk chunk;
     while ((chunk = packer.next(ByteSink.NONE)) != null) {
       chunks.add(PackedChunk.parseFrom(chunk.toByteArray()));
@@ -45,10 +46,10 @@ class PackingTest {
   private static ByteBuffer unpack(List<PackedChunk> chunks, byte[] base) throws IOException {
     ByteBuffer all = ByteBuffer.allocate(base.length);
     for (PackedChunk chunk : chunks) {
-      Unpacker pieces =
+      ChunkUnpacker pieces =
           chunk.getRunsCount() == 0
-              ? new Unpacker(chunk.getData())
-              : new Unpacker(
+              ? new ChunkUnpacker(chunk.getData())
+              : new ChunkUnpacker(
                   chunk,
                   (offset, length, sink) ->
                       sink.write(ByteBuffer.wrap(base, (int) offset, (int) length)));
@@ -72,9 +73,9 @@ class PackingTest {
             (byte) (stretch % 2));
       }
       int offset = random.nextInt(Math.min(blob.length, 10_000));
-      int chunkBytes = List.of(1024, 5000, Packer.CHUNK_BYTES, 1 << 20).get(round % 4);
-      Packer.Sources some =
-          (position, block) -> position / 30_000 % 3 == 0 ? position : Packer.Sources.DATA;
+      int chunkBytes = List.of(1024, 5000, ChunkPacker.CHUNK_BYTES, 1 << 20).get(round % 4);
+      ChunkPacker.Sources some =
+          (position, block) -> position / 30_000 % 3 == 0 ? position : ChunkPacker.Sources.DATA;
 
       List<PackedChunk> chunks = pack(Packing.forNumber(round % 3), blob, offset, chunkBytes, some);
 
@@ -88,11 +89,12 @@ class PackingTest {
   @Test
   void zerosTakeAFewBytesAndNoiseIsSentPlain() throws IOException {
     byte[] blob = new byte[40 << 20];
-    byte[] noise = new byte[Packer.CHUNK_BYTES];
+    byte[] noise = new byte[ChunkPacker.CHUNK_BYTES];
     new Random(1).nextBytes(noise);
     System.arraycopy(noise, 0, blob, 0, noise.length);
 
-    List<PackedChunk> chunks = pack(Packing.PACKING_ZSTD, blob, 0, Packer.CHUNK_BYTES, NO_BASE);
+    List<PackedChunk> chunks =
+        pack(Packing.PACKING_ZSTD, blob, 0, ChunkPacker.CHUNK_BYTES, NO_BASE);
 
     assertThat(chunks.get(0))
         .isEqualTo(PackedChunk.newBuilder().setData(ByteString.copyFrom(noise)).build());
@@ -107,11 +109,11 @@ class PackingTest {
     byte[] blob = new byte[1 << 20];
     Arrays.fill(blob, 0, 1 << 19, (byte) 'x');
 
-    assertThat(pack(Packing.PACKING_UNSPECIFIED, blob, 0, Packer.CHUNK_BYTES, NO_BASE))
+    assertThat(pack(Packing.PACKING_UNSPECIFIED, blob, 0, ChunkPacker.CHUNK_BYTES, NO_BASE))
         .allMatch(chunk -> chunk.getRunsCount() == 0);
-    assertThat(pack(Packing.PACKING_ZEROS, blob, 0, Packer.CHUNK_BYTES, NO_BASE))
+    assertThat(pack(Packing.PACKING_ZEROS, blob, 0, ChunkPacker.CHUNK_BYTES, NO_BASE))
         .noneMatch(PackedChunk::getZstd);
-    assertThat(pack(Packing.PACKING_ZSTD, blob, 0, Packer.CHUNK_BYTES, NO_BASE))
+    assertThat(pack(Packing.PACKING_ZSTD, blob, 0, ChunkPacker.CHUNK_BYTES, NO_BASE))
         .allMatch(chunk -> chunk.getSerializedSize() < 100);
   }
 
@@ -135,7 +137,7 @@ class PackingTest {
     bad.forEach(
         (chunk, rule) ->
             assertThatExceptionOfType(BadChunkException.class)
-                .isThrownBy(() -> new Unpacker(chunk.build(), null).copyTo(ByteSink.NONE))
+                .isThrownBy(() -> new ChunkUnpacker(chunk.build(), null).copyTo(ByteSink.NONE))
                 .withMessageContaining(rule));
   }
 

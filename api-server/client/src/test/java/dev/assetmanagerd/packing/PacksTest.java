@@ -60,14 +60,14 @@ class PacksTest {
       byte[] after = seed == 0 ? new byte[0] : changed(before, random.nextInt(8), random);
       Path base = file(before);
       if (seed % 2 == 1) {
-        var unused = Packs.write(Layers.of(file(before)), Optional.empty(), base);
+        var unused = Packs.write(LayeredFile.of(file(before)), Optional.empty(), base);
       }
       Path pack = file(new byte[0]);
       Path expanded = file(new byte[0]);
 
       SetFile described =
           Packs.write(
-              Layers.of(file(after)),
+              LayeredFile.of(file(after)),
               Optional.of(new Packs.Base(base, "ab".repeat(32), seed % 2 == 1)),
               pack);
       boolean hasBase = !described.getPack().getBaseChecksum().isEmpty();
@@ -87,7 +87,7 @@ class PacksTest {
     byte[] bytes = new byte[2 << 20];
     bytes[5] = bytes[9000] = bytes[bytes.length - 1] = 1;
     Path pack = file(new byte[0]);
-    SetFile right = Packs.write(Layers.of(file(bytes)), Optional.empty(), pack);
+    SetFile right = Packs.write(LayeredFile.of(file(bytes)), Optional.empty(), pack);
     byte[] whole = Files.readAllBytes(pack);
     for (int at = 0; at < whole.length; at++) {
       Path cut = file(Arrays.copyOf(whole, at));

@@ -11,13 +11,13 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 public final class TinyFilesAreLarge implements BeforeAllCallback, AfterAllCallback {
   @Override
   public void beforeAll(ExtensionContext context) {
-    System.setProperty(PackSizes.SMALL_PROPERTY, "256");
-    System.setProperty(PackSizes.PIECE_PROPERTY, "500000");
+    System.setProperty(PackSizeThresholds.SMALL_PROPERTY, "256");
+    System.setProperty(PackSizeThresholds.PIECE_PROPERTY, "500000");
   }
 
   @Override
   public void afterAll(ExtensionContext context) {
-    System.clearProperty(PackSizes.SMALL_PROPERTY);
-    System.clearProperty(PackSizes.PIECE_PROPERTY);
+    System.clearProperty(PackSizeThresholds.SMALL_PROPERTY);
+    System.clearProperty(PackSizeThresholds.PIECE_PROPERTY);
   }
 }

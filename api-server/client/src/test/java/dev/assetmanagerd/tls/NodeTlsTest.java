@@ -31,7 +31,8 @@ import org.junit.jupiter.api.Test;
 
 /** TLS of servers and clients, also while identities change. */
 class NodeTlsTest {
-  private static final PeerRules NODES = PeerRules.byHost(new PeerNames(List.of("*.nodes")));
+  private static final PeerCertificateRules NODES =
+      PeerCertificateRules.byHost(new NodeCertificateNames(List.of("*.nodes")));
   private static final List<String> NEWEST = List.of("TLSv1.3");
 
   private final TestAuthority authority;
@@ -91,7 +92,7 @@ class NodeTlsTest {
       assertThat(refusal(server, ClientTls.of(identity("CN=client")))).isNotEmpty();
       assertThat(refusal(server, ClientTls.of(other.identity(other.issue(TestAuthority.NODE)))))
           .isNotEmpty();
-      assertThat(refusal(server, ChannelSecurity.PLAIN)).isNotEmpty();
+      assertThat(refusal(server, ConnectionSecurity.PLAIN)).isNotEmpty();
       assertThat(refusal(server, "localhost.localdomain", tls.toNodes())).isNotEmpty();
 
       own.set(other.identity(other.issue(TestAuthority.NODE)));
@@ -127,14 +128,16 @@ class NodeTlsTest {
 
   @Test
   void nodeKnowsWhetherOthersWouldAcceptItsCertificate() throws Exception {
-    assertThat(OwnCertificate.objection(own.current(), NODES)).isEmpty();
-    assertThat(OwnCertificate.objection(own.current(), PeerRules.byHost(new PeerNames(List.of()))))
+    assertThat(OwnCertificateCheck.objection(own.current(), NODES)).isEmpty();
+    assertThat(
+            OwnCertificateCheck.objection(
+                own.current(), PeerCertificateRules.byHost(new NodeCertificateNames(List.of()))))
         .isEmpty();
-    assertThat(OwnCertificate.objection(identity("CN=client"), NODES).orElseThrow())
+    assertThat(OwnCertificateCheck.objection(identity("CN=client"), NODES).orElseThrow())
         .contains("has none of the names that are allowed for nodes: *.nodes");
     TlsIdentity foreign = other.identity(other.issue(TestAuthority.NODE));
     assertThat(
-            OwnCertificate.objection(
+            OwnCertificateCheck.objection(
                     new TlsIdentity(foreign.key(), foreign.chain(), own.current().authorities()),
                     NODES)
                 .orElseThrow())
@@ -142,7 +145,7 @@ class NodeTlsTest {
     TlsIdentity serverOnly =
         authority.identity(
             authority.issue(c -> TestAuthority.NODE.apply(c).addExtendedKeyUsageServerAuth()));
-    assertThat(OwnCertificate.objection(serverOnly, NODES).orElseThrow())
+    assertThat(OwnCertificateCheck.objection(serverOnly, NODES).orElseThrow())
         .contains("TLS client authentication");
   }
 
@@ -170,7 +173,7 @@ class NodeTlsTest {
         .build();
   }
 
-  private static ManagedChannel channel(String host, int port, ChannelSecurity security) {
+  private static ManagedChannel channel(String host, int port, ConnectionSecurity security) {
     return security
         .secure(
             NettyChannelBuilder.forAddress(
@@ -186,12 +189,12 @@ class NodeTlsTest {
         .getStatus();
   }
 
-  private static String refusal(io.grpc.Server server, ChannelSecurity security) {
+  private static String refusal(io.grpc.Server server, ConnectionSecurity security) {
     return refusal(server, "127.0.0.1", security);
   }
 
   /** Makes a call that must be refused, and returns the error. */
-  private static String refusal(io.grpc.Server server, String host, ChannelSecurity security) {
+  private static String refusal(io.grpc.Server server, String host, ConnectionSecurity security) {
     ManagedChannel channel = channel(host, server.getPort(), security);
     try {
       throw new AssertionError("a call was answered: " + ask(channel));

@@ -48,7 +48,7 @@ class SpiffeIdentityTest {
     late.start();
     try (SpiffeIdentity identity = open(PATIENCE)) {
       late.join();
-      assertThat(PeerNames.uris(identity.current().certificate())).containsExactly(ID);
+      assertThat(NodeCertificateNames.uris(identity.current().certificate())).containsExactly(ID);
       assertThat(identity.current().authorities()).containsExactly(authority.certificate());
       assertThat(identity.current()).asString().startsWith(ID + ", serial number");
       List<TlsIdentity> seen = Collections.synchronizedList(new ArrayList<>());
@@ -124,8 +124,9 @@ class SpiffeIdentityTest {
 
   @Test
   void certificateOfAnAuthorityIdentifiesNoPeer() throws Exception {
-    PeerRules rules =
-        PeerRules.byTrustDomain(WorkloadApiServer.svid(authority, ID, HOUR).getCertificate());
+    PeerCertificateRules rules =
+        PeerCertificateRules.byTrustDomain(
+            WorkloadApiServer.svid(authority, ID, HOUR).getCertificate());
     X509Certificate signing =
         authority
             .issue(

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.tls;
 
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 
 /** An authority whose certificates become the product's identities and files. */
-public final class TestAuthority extends Authority {
+public final class TestAuthority extends TestCertificateAuthority {
   /** The names in the certificate of a node {@code n1.nodes} on this host. */
   public static final UnaryOperator<CertificateBuilder> NODE =
       certificate ->

@@ -2,7 +2,7 @@ package dev.assetmanagerd.access;
 
 import com.google.protobuf.Message;
 import dev.assetmanagerd.connect.RpcHttpService;
-import dev.assetmanagerd.process.LineLimit;
+import dev.assetmanagerd.process.LogRateLimiter;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -36,33 +36,33 @@ public final class AccessControl implements ServerInterceptor {
   /** A refused caller can try again at once, and would fill the log. */
   private static final int REFUSALS_PER_MINUTE = 600;
 
-  private final Callers callers;
-  private final TokenCallers tokens;
-  private final Revoked revoked = new Revoked();
-  private final LineLimit refusals =
-      new LineLimit(REFUSALS_PER_MINUTE, Duration.ofMinutes(1), System::nanoTime);
+  private final CertificateAuthenticator callers;
+  private final TokenAuthenticator tokens;
+  private final RevokedCertificates revoked = new RevokedCertificates();
+  private final LogRateLimiter refusals =
+      new LogRateLimiter(REFUSALS_PER_MINUTE, Duration.ofMinutes(1), System::nanoTime);
 
   /**
    * @param callers identifies callers by certificate
    * @param tokens identifies callers by token; a token takes precedence
    */
-  public AccessControl(Callers callers, TokenCallers tokens) {
+  public AccessControl(CertificateAuthenticator callers, TokenAuthenticator tokens) {
     this.callers = callers;
     this.tokens = tokens;
   }
 
   /** The client certificate and the token that expire next. */
-  public Stream<Expiry> nextExpiries() {
+  public Stream<CredentialExpiry> nextExpiries() {
     return Stream.concat(callers.nextExpiry().stream(), tokens.nextExpiry().stream());
   }
 
-  public Revoked revoked() {
+  public RevokedCertificates revoked() {
     return revoked;
   }
 
   /** Logs that the current caller reads these assets, which hold the secrets of a VM. */
   public static void logSecretRead(String method, Message request) {
-    Ids ids = new Ids();
+    AuditedIds ids = new AuditedIds();
     ids.addFrom(request);
     AuditLog.ended(new AuditLog.Call(Caller.current().name(), method, "", ""), ids, Status.Code.OK);
   }
@@ -104,9 +104,9 @@ public final class AccessControl implements ServerInterceptor {
       // A connection keeps its certificate, although the client may have a new one.
       Optional.ofNullable(call.getAttributes().get(RpcHttpService.RECONNECT))
           .ifPresent(Runnable::run);
-      return refuse(call, headers, caller.name(), Revoked.REFUSAL);
+      return refuse(call, headers, caller.name(), RevokedCertificates.REFUSAL);
     }
-    MethodRule rule = MethodRule.of(call.getMethodDescriptor());
+    MethodAccessRule rule = MethodAccessRule.of(call.getMethodDescriptor());
     for (Caller checked : byAgent ? List.of(direct, caller) : List.of(caller)) {
       if (Collections.disjoint(rule.roles(), checked.roles())) {
         return refuse(call, headers, caller.name(), lacking(method, rule, checked));
@@ -152,7 +152,7 @@ public final class AccessControl implements ServerInterceptor {
         : Optional.of(callers.identify(session));
   }
 
-  private static Status lacking(String method, MethodRule rule, Caller caller) {
+  private static Status lacking(String method, MethodAccessRule rule, Caller caller) {
     String needed =
         rule.roles().isEmpty()
             ? "is refused to everybody, because it declares no roles"
@@ -169,7 +169,7 @@ public final class AccessControl implements ServerInterceptor {
       ServerCall<Q, ?> call, Metadata headers, String caller, Status why) {
     AuditLog.Call described = described(call, headers, caller);
     long leftOut = refusals.take();
-    if (leftOut != LineLimit.LEFT_OUT) {
+    if (leftOut != LogRateLimiter.LEFT_OUT) {
       AuditLog.refused(described, why, leftOut);
     }
     Metadata trailers = new Metadata();

@@ -122,14 +122,14 @@ public record AccessTokens(List<Entry> entries) {
   }
 
   /** The next time at which an owner's last valid token expires. */
-  Optional<Expiry> nextExpiry(Instant now) {
+  Optional<CredentialExpiry> nextExpiry(Instant now) {
     Map<String, Instant> ends = new TreeMap<>();
     entries.forEach(
         entry -> ends.merge(entry.name(), entry.expiry().orElse(Instant.MAX), Comparators::max));
     return ends.entrySet().stream()
         .filter(end -> end.getValue().isAfter(now) && end.getValue().isBefore(Instant.MAX))
-        .map(end -> new Expiry("token", end.getKey(), end.getValue()))
-        .min(Expiry.BY_TIME);
+        .map(end -> new CredentialExpiry("token", end.getKey(), end.getValue()))
+        .min(CredentialExpiry.BY_TIME);
   }
 
   /** Finds the owner of a token. Takes the same time whether or not the token is valid. */

@@ -61,7 +61,7 @@ final class AuditLog {
   }
 
   /** Logs the end, successful or not, of a call that may change something. */
-  static void ended(Call call, Ids ids, Status.Code outcome) {
+  static void ended(Call call, AuditedIds ids, Status.Code outcome) {
     LoggingEventBuilder event = event(Level.INFO, call, outcome);
     ids.forEach((name, values) -> add(event, name, values));
     event.log("called");

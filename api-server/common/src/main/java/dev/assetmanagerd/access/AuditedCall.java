@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class AuditedCall<Q, S> extends SimpleForwardingServerCall<Q, S> {
 
   private final AuditLog.Call call;
-  private final Ids ids = new Ids();
+  private final AuditedIds ids = new AuditedIds();
   private final AtomicBoolean asked = new AtomicBoolean();
   private final AtomicBoolean answered = new AtomicBoolean();
   private final AtomicBoolean ended = new AtomicBoolean();

@@ -1,6 +1,8 @@
 package dev.assetmanagerd.call;
 
 import dev.assetmanagerd.call.CallScope.Freshness;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.text.DurationText;
 import io.grpc.Metadata;
 import java.time.Duration;
@@ -111,7 +113,8 @@ public record CallHeaders(
             digest("header Assetmanager-Checksum", headers.get(CHECKSUM)),
             digest("header Assetmanager-Sparse-Digest", headers.get(SPARSE_DIGEST)),
             Optional.ofNullable(headers.get(IDEMPOTENCY_KEY)).map(CallHeaders::key),
-            Optional.ofNullable(headers.get(SESSION)).map(id -> Fields.id(SESSION_NAME, id.trim())),
+            Optional.ofNullable(headers.get(SESSION))
+                .map(id -> FieldChecks.id(SESSION_NAME, id.trim())),
             Optional.ofNullable(headers.get(LEASE_TTL)).map(CallHeaders::ttl),
             anyAge(headers.get(ANY_AGE)),
             PrepareHeaders.of(headers));
@@ -132,7 +135,7 @@ public record CallHeaders(
   }
 
   private static String digest(String field, @Nullable String value) {
-    return value == null ? "" : Fields.optionalChecksum(field, value);
+    return value == null ? "" : FieldChecks.optionalChecksum(field, value);
   }
 
   private static OptionalLong minIndex(@Nullable String value) {
@@ -168,7 +171,7 @@ public record CallHeaders(
                         LEASE_TTL_NAME,
                         value,
                         "must be whole seconds, such as \"90s\" or \"24h\" (units ms, s, m, h, d)"));
-    Fields.seconds(LEASE_TTL_NAME, ttl.toSeconds());
+    FieldChecks.seconds(LEASE_TTL_NAME, ttl.toSeconds());
     return ttl;
   }
 

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.call;
 
 import com.google.protobuf.Message;
-import dev.assetmanagerd.connect.EarlyHeaders;
+import dev.assetmanagerd.connect.EarlyResponseHeaders;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
@@ -44,8 +44,8 @@ public final class CallInterceptor implements ServerInterceptor {
         scope
             .attachTo(Context.current())
             .withValue(
-                AnswerTimer.CLIENT,
-                new AnswerTimer.Client(
+                EarlyTimeoutResponder.CLIENT,
+                new EarlyTimeoutResponder.Client(
                     String.valueOf(headers.get(USER_AGENT)).startsWith("connect-go/"),
                     answering::sendHeadersEarly));
     ServerCall.Listener<Q> listener = Contexts.interceptCall(context, answering, headers, next);
@@ -108,7 +108,7 @@ public final class CallInterceptor implements ServerInterceptor {
 
     void sendHeadersEarly() {
       early = true;
-      sendHeaders(EarlyHeaders.create());
+      sendHeaders(EarlyResponseHeaders.create());
     }
 
     @Override

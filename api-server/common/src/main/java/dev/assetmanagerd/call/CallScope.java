@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CallScope {
   /** The freshness that a caller requires of a read. */
-  sealed interface Freshness {
+  public sealed interface Freshness {
     /** Includes every write that was acknowledged before the call. */
     record Linearizable(boolean asked) implements Freshness {}
 
@@ -45,7 +45,7 @@ public final class CallScope {
   private final @Nullable SocketAddress caller;
   private final @Nullable Origin origin;
   private final AtomicLong writeIndex = new AtomicLong(NO_INDEX);
-  private volatile @Nullable OnceKey onceKey;
+  private volatile @Nullable CallIdempotencyKey onceKey;
   private volatile Consumer<Command.Builder> completion = command -> {};
   private volatile @Nullable String warning;
   private volatile boolean replayed;
@@ -116,7 +116,7 @@ public final class CallScope {
     return context.withValue(KEY, this);
   }
 
-  Freshness freshness() {
+  public Freshness freshness() {
     return headers.freshness();
   }
 
@@ -147,7 +147,7 @@ public final class CallScope {
   }
 
   /** The log index that reads must include. */
-  OptionalLong minIndex() {
+  public OptionalLong minIndex() {
     return headers.minIndex();
   }
 
@@ -202,7 +202,9 @@ public final class CallScope {
    * #keyed(Command.Builder)}.
    */
   public void asksFor(Message... request) {
-    headers.idempotencyKey().ifPresent(key -> onceKey = OnceKey.of(key, method, headers, request));
+    headers
+        .idempotencyKey()
+        .ifPresent(key -> onceKey = CallIdempotencyKey.of(key, method, headers, request));
   }
 
   /**
@@ -236,7 +238,7 @@ public final class CallScope {
     if (headers.idempotencyKey().isEmpty()) {
       return command;
     }
-    OnceKey key = onceKey;
+    CallIdempotencyKey key = onceKey;
     if (key == null) {
       throw new IllegalStateException("asksFor must be called before keyed");
     }

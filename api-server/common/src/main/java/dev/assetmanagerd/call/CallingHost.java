@@ -2,6 +2,7 @@ package dev.assetmanagerd.call;
 
 import com.google.common.base.Strings;
 import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import java.util.Optional;
@@ -27,14 +28,14 @@ public record CallingHost(String name, boolean confined, String leaseId) {
    */
   public static Context attach(Metadata headers, boolean confined) {
     String id =
-        Fields.optionalId(
+        FieldChecks.optionalId(
             "header Assetmanager-Host", Strings.nullToEmpty(headers.get(CallHeaders.HOST)));
     Optional<String> agent = Caller.current().agentName();
     if (id.isEmpty() && agent.isEmpty() && !headers.containsKey(CallHeaders.CLUSTER)) {
       return Context.current();
     }
     String leaseId =
-        Fields.optionalId(
+        FieldChecks.optionalId(
             "header Assetmanager-Lease-Id", Strings.nullToEmpty(headers.get(CallHeaders.LEASE_ID)));
     return Context.current()
         .withValue(

@@ -9,6 +9,7 @@ import com.google.common.primitives.Longs;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.model.AssetCursor;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -57,7 +58,7 @@ public final class PageToken {
   public static String encode(String id, Message filters) {
     Hasher digest = Hashing.sha256().newHasher();
     putTexts(digest, filters.getDescriptorForType().getFullName(), id);
-    return token(OF_IDS, digest.putBytes(Canonical.bytes(filters)), new byte[0], id);
+    return token(OF_IDS, digest.putBytes(CanonicalEncoding.bytes(filters)), new byte[0], id);
   }
 
   /** Returns the cursor in a token. Refuses tokens of a query with other filters. */

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.call;
 
 import com.google.common.primitives.Ints;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.storage.place.FileOwner;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementException;
 import io.grpc.Metadata;
 import java.util.LinkedHashMap;
@@ -96,10 +98,10 @@ public record PrepareHeaders(
       if (equals < 0) {
         throw ApiErrors.invalid(TARGET_NAMES_NAME, value, "must be \"asset1=name1, asset2=name2\"");
       }
-      String id = Fields.idOrChannel(TARGET_NAMES_NAME, entry.substring(0, equals).trim());
+      String id = FieldChecks.idOrChannel(TARGET_NAMES_NAME, entry.substring(0, equals).trim());
       String name = entry.substring(equals + 1).trim();
       try {
-        Placement.checkFileName(name);
+        FilePlacer.checkFileName(name);
       } catch (PlacementException e) {
         throw ApiErrors.invalid(TARGET_NAMES_NAME, String.valueOf(e.getMessage()));
       }

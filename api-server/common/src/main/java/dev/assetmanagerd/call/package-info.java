@@ -1,6 +1,8 @@
 /**
- * Everything that all calls need: headers, fields, errors, page tokens, and access to the registry.
- * Code about leases, uploads or builds belongs in the folder of that name.
+ * What every served call needs: its headers, its context, page tokens and flow control.
+ *
+ * <p>Start with {@code CallScope}, which {@code CallInterceptor} creates for each call. Most of the
+ * code runs on the thread that handles the call.
  */
 @NullMarked
 package dev.assetmanagerd.call;

@@ -54,7 +54,7 @@ public final class AccessOptions {
   private AccessOptions() {}
 
   /** Without TLS, nothing proves which host calls. */
-  static void check(Values values) {
+  static void check(OptionValues values) {
     if (values.valid(CONFINE_VMS, TlsOptions.TLS_MODE)
         && values.get(CONFINE_VMS)
         && values.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED) {
@@ -62,7 +62,7 @@ public final class AccessOptions {
     }
   }
 
-  static NodeConfig.Access read(Values values) {
+  static NodeConfig.Access read(OptionValues values) {
     return new NodeConfig.Access(
         values.get(ACCESS_POLICY),
         values.find(ACCESS_POLICY_FILE),

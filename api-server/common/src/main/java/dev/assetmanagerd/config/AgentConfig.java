@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.agent.settings.AgentSettings;
+import dev.assetmanagerd.settings.AgentSettings;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -54,7 +54,7 @@ public record AgentConfig(
   }
 
   public static AgentConfig read(Map<String, String> environment) throws ConfigurationException {
-    Values values = Values.read(environment, GROUPS);
+    OptionValues values = OptionValues.read(environment, GROUPS);
     check(values);
     values.requireValid();
     Path directory = values.get(AgentOptions.AGENT_DIR);
@@ -88,7 +88,7 @@ public record AgentConfig(
     return new AgentConfig(settings, peerAddress, common);
   }
 
-  private static void check(Values values) {
+  private static void check(OptionValues values) {
     if (values.isMissing(AgentOptions.AGENT_NODES)) {
       values.refuse(
           "%s is not set; an agent needs the address of a node, such as 10.0.0.1:8083",

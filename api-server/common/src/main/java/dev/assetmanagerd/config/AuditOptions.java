@@ -22,7 +22,7 @@ public final class AuditOptions {
 
   private AuditOptions() {}
 
-  static NodeConfig.Audit read(Values values) {
+  static NodeConfig.Audit read(OptionValues values) {
     return new NodeConfig.Audit(
         values.get(AUDIT_RETENTION).toMillis(), values.get(AUDIT_MAX_EVENTS));
   }

@@ -29,7 +29,7 @@ public final class BackupOptions {
 
   private BackupOptions() {}
 
-  static NodeConfig.Backups read(Values values) {
+  static NodeConfig.Backups read(OptionValues values) {
     return new NodeConfig.Backups(
         values.find(BACKUP_LOCATION), values.get(BACKUP_INTERVAL), values.get(BACKUP_KEEP));
   }

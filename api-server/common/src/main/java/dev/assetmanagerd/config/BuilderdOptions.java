@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.build.BuildSettings;
+import dev.assetmanagerd.settings.BuildSettings;
 import java.net.URI;
 import java.time.Duration;
 
@@ -61,7 +61,7 @@ public final class BuilderdOptions {
 
   private BuilderdOptions() {}
 
-  static BuildSettings read(Values values) {
+  static BuildSettings read(OptionValues values) {
     return new BuildSettings(
         values.get(BUILDERD_ENABLED),
         values.get(PullOptions.BUILDER) == PullOptions.Builder.BUILTIN,

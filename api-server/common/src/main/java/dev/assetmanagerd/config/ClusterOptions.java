@@ -37,8 +37,8 @@ public final class ClusterOptions {
                   + " joins. Used only while the node has no data. If set, the node uses only its"
                   + " own entry in CLUSTER_PEERS.");
 
-  public static final Option<JoinAs> CLUSTER_JOIN_AS =
-      ALL.add("CLUSTER_JOIN_AS", OptionTypes.choice(JoinAs.class), "listener")
+  public static final Option<JoinRole> CLUSTER_JOIN_AS =
+      ALL.add("CLUSTER_JOIN_AS", OptionTypes.choice(JoinRole.class), "listener")
           .help(
               "Role that the node asks for when it joins: `listener` serves but does not vote,"
                   + " `voter` does both. `none`: the node does not ask, but waits for `cluster"
@@ -88,7 +88,7 @@ public final class ClusterOptions {
 
   private ClusterOptions() {}
 
-  public static NodeConfig.Cluster read(Values values) {
+  public static NodeConfig.Cluster read(OptionValues values) {
     return new NodeConfig.Cluster(
         values.get(NODE_ID),
         values.get(CLUSTER_ID),
@@ -105,7 +105,7 @@ public final class ClusterOptions {
             values.get(AUTO_REBUILD)));
   }
 
-  static List<ClusterMember> members(Values values) {
+  static List<ClusterMember> members(OptionValues values) {
     int port = values.get(ServerOptions.PORT);
     HostPort raft = new HostPort("127.0.0.1", port + 1);
     HostPort api = new HostPort("127.0.0.1", port);
@@ -114,31 +114,31 @@ public final class ClusterOptions {
         .orElse(List.of(new ClusterMember(values.get(NODE_ID), raft, api)));
   }
 
-  static Optional<ClusterMember> self(Values values) {
+  static Optional<ClusterMember> self(OptionValues values) {
     String nodeId = values.get(NODE_ID);
     return members(values).stream().filter(member -> member.id().equals(nodeId)).findFirst();
   }
 
-  static Path dataDirectory(Values values) {
+  static Path dataDirectory(OptionValues values) {
     return values
         .find(DATA_DIR)
         .orElseGet(() -> values.get(StorageOptions.DATABASE_PATH).resolveSibling("node"));
   }
 
   /** Whether the configuration names no other node. */
-  static boolean isAlone(Values values) {
+  static boolean isAlone(OptionValues values) {
     return values.find(CLUSTER_PEERS).map(List::size).orElse(1) == 1
         && values.find(CLUSTER_JOIN).isEmpty();
   }
 
-  static void check(Values values) {
+  static void check(OptionValues values) {
     if (values.valid(StorageOptions.STORAGE_BACKEND)) {
       checkName(values);
     }
     if (values.valid(ServerOptions.PORT, NODE_ID, CLUSTER_PEERS)) {
       checkSelf(values);
       checkMembers(values);
-      Overlaps.checkPorts(values);
+      OptionConflicts.checkPorts(values);
     }
     if (values.valid(ELECTION_TIMEOUT_MIN, ELECTION_TIMEOUT_MAX)
         && values.get(ELECTION_TIMEOUT_MIN).compareTo(values.get(ELECTION_TIMEOUT_MAX)) >= 0) {
@@ -151,7 +151,7 @@ public final class ClusterOptions {
   /**
    * An empty id comes from a template, and would give all its clusters the same mark in a store.
    */
-  private static void checkName(Values values) {
+  private static void checkName(OptionValues values) {
     boolean shared =
         values.get(StorageOptions.STORAGE_BACKEND) != StorageKind.LOCAL || !isAlone(values);
     if (shared && values.isEmpty(CLUSTER_ID)) {
@@ -162,7 +162,7 @@ public final class ClusterOptions {
     }
   }
 
-  private static void checkSelf(Values values) {
+  private static void checkSelf(OptionValues values) {
     ClusterMember self = self(values).orElse(null);
     int port = values.get(ServerOptions.PORT);
     if (self == null) {
@@ -177,7 +177,7 @@ public final class ClusterOptions {
     }
   }
 
-  private static void checkMembers(Values values) {
+  private static void checkMembers(OptionValues values) {
     Set<String> seen = new HashSet<>();
     for (ClusterMember member : members(values)) {
       if (!seen.add(member.id())) {

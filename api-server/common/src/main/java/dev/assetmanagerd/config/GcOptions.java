@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.garbage.GarbageOptions;
+import dev.assetmanagerd.settings.GarbageOptions;
 import java.time.Duration;
 
 /** The options for garbage collection. */
@@ -54,7 +54,7 @@ public final class GcOptions {
 
   private GcOptions() {}
 
-  static GarbageOptions read(Values values) {
+  static GarbageOptions read(OptionValues values) {
     return new GarbageOptions(
         values.get(GC_ENABLED),
         values.get(GC_INTERVAL),

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.settings.LeaseLimits;
 import java.time.Duration;
 
 /** The options for leases and sessions. */
@@ -34,7 +34,7 @@ public final class LeaseOptions {
 
   private LeaseOptions() {}
 
-  static LeaseLimits read(Values values) {
+  static LeaseLimits read(OptionValues values) {
     return new LeaseLimits(
         values.get(LEASE_DEFAULT_TTL),
         values.get(LEASE_MAX_TTL),
@@ -43,7 +43,7 @@ public final class LeaseOptions {
   }
 
   /** The defaults must not exceed the limit, or calls that rely on them would be refused. */
-  static void check(Values values) {
+  static void check(OptionValues values) {
     if (!values.valid(LEASE_DEFAULT_TTL, LEASE_MAX_TTL, SESSION_DEFAULT_TTL, SESSION_DEFAULT_GRACE)
         || values.get(LEASE_MAX_TTL).isZero()) {
       return;

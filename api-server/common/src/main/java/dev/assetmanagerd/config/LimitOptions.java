@@ -51,7 +51,7 @@ public final class LimitOptions {
 
   private LimitOptions() {}
 
-  public static NodeConfig.Limits read(Values values) {
+  public static NodeConfig.Limits read(OptionValues values) {
     return new NodeConfig.Limits(
         values.get(MAX_CONNECTIONS),
         values.get(MAX_CLIENT_CONNECTIONS),

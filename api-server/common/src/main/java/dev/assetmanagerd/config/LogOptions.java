@@ -30,7 +30,7 @@ public final class LogOptions {
 
   private LogOptions() {}
 
-  public static NodeConfig.Log read(Values values) {
+  public static NodeConfig.Log read(OptionValues values) {
     return new NodeConfig.Log(
         values.get(LOG_LEVEL),
         values.get(LOG_FORMAT),

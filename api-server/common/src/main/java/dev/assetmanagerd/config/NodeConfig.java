@@ -1,11 +1,11 @@
 package dev.assetmanagerd.config;
 
 import dev.assetmanagerd.access.AccessPolicy;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.build.BuildSettings;
-import dev.assetmanagerd.garbage.GarbageOptions;
-import dev.assetmanagerd.host.prefetch.PrefetchOptions;
-import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.settings.BuildSettings;
+import dev.assetmanagerd.settings.GarbageOptions;
+import dev.assetmanagerd.settings.LeaseLimits;
+import dev.assetmanagerd.settings.PrefetchOptions;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.s3.S3Checksums;
@@ -51,7 +51,7 @@ public record NodeConfig(
     Cluster cluster,
     Storage storage,
     List<Path> prepareRoots,
-    dev.assetmanagerd.host.prepare.PrepareOptions prepare,
+    dev.assetmanagerd.settings.PrepareSettings prepare,
     LeaseLimits leases,
     GarbageOptions garbage,
     Rollouts rollouts,
@@ -61,7 +61,7 @@ public record NodeConfig(
     BuildSettings builderd,
     Optional<Tracing.Settings> tracing,
     Optional<HostPort> metrics,
-    Values values) {
+    OptionValues values) {
   /** The options of a node, in the order of the reference page. */
   static final List<OptionGroup> GROUPS =
       List.of(
@@ -150,7 +150,7 @@ public record NodeConfig(
    * @param as the role that the node asks for
    * @param rebuild whether a node with damaged data is rebuilt from the others at its next start
    */
-  public record Join(List<HostPort> members, JoinAs as, boolean rebuild) {
+  public record Join(List<HostPort> members, JoinRole as, boolean rebuild) {
     public Join {
       members = List.copyOf(members);
     }
@@ -318,19 +318,19 @@ public record NodeConfig(
    * @throws ConfigurationException with all problems at once
    */
   public static NodeConfig read(Map<String, String> environment) throws ConfigurationException {
-    Values values = Values.read(environment, GROUPS);
+    OptionValues values = OptionValues.read(environment, GROUPS);
     TlsOptions.check(values);
     AccessOptions.check(values);
     StorageOptions.check(values);
     ClusterOptions.check(values);
     LeaseOptions.check(values);
-    Overlaps.checkDirectories(values);
+    OptionConflicts.checkDirectories(values);
     values.requireValid();
-    values.next = NextStore.read(environment, values);
+    values.next = NextStoreConfig.read(environment, values);
     return of(values);
   }
 
-  static NodeConfig of(Values values) {
+  static NodeConfig of(OptionValues values) {
     return new NodeConfig(
         ServerOptions.api(values),
         values.get(ServerOptions.SHUTDOWN_DELAY),

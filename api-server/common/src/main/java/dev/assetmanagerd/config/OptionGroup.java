@@ -21,7 +21,7 @@ public final class OptionGroup {
     this.title = title;
   }
 
-  /** Declares an option without a default. Read it with {@link Values#find}. */
+  /** Declares an option without a default. Read it with {@link OptionValues#find}. */
   <T> Draft<T> add(String name, OptionType<T> type) {
     return add(name, type, null);
   }

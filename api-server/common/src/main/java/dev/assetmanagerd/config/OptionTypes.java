@@ -3,11 +3,11 @@ package dev.assetmanagerd.config;
 import com.google.common.base.Splitter;
 import com.google.common.net.InetAddresses;
 import dev.assetmanagerd.access.AccessPolicy;
-import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.settings.HostSelector;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;
-import dev.assetmanagerd.tls.PeerNames;
+import dev.assetmanagerd.tls.NodeCertificateNames;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -164,7 +164,7 @@ final class OptionTypes {
       new OptionType<>(
           "names",
           "DNS names or *.name, IP addresses, or URIs, which may end in /*, separated by commas",
-          text -> list(text, item -> checked(item, PeerNames::isName)));
+          text -> list(text, item -> checked(item, NodeCertificateNames::isName)));
   static final OptionType<String> TLS_VERSION =
       new OptionType<>("1.2 or 1.3", "1.2 or 1.3", text -> matching(TLS_VERSIONS, text));
 

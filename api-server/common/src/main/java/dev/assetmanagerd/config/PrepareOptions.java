@@ -1,7 +1,7 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import java.nio.file.Path;
 import java.util.List;
@@ -56,13 +56,13 @@ public final class PrepareOptions {
 
   private PrepareOptions() {}
 
-  public static dev.assetmanagerd.host.prepare.PrepareOptions read(Values values) {
-    return new dev.assetmanagerd.host.prepare.PrepareOptions(
+  public static dev.assetmanagerd.settings.PrepareSettings read(OptionValues values) {
+    return new dev.assetmanagerd.settings.PrepareSettings(
         values.get(PREPARE_KERNEL),
         values.get(PREPARE_INITRD),
         values.get(PREPARE_ROOTFS),
         values.get(PREPARE_DISK_IMAGE),
-        FileAccess.of(values.get(PREPARE_OWNER), values.get(PREPARE_MODE)),
+        FileOwnerAndMode.of(values.get(PREPARE_OWNER), values.get(PREPARE_MODE)),
         values.get(PREPARE_REMOTE_CALLERS),
         values.get(PREPARE_AHEAD),
         values.get(StorageOptions.DOWNLOAD_TIMEOUT));

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.image.ImageCheck;
-import dev.assetmanagerd.pull.PullSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
+import dev.assetmanagerd.settings.PullSettings;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.http.WebProxy;
 import java.net.URI;
@@ -92,15 +92,15 @@ public final class PullOptions {
       ALL.add("BUILDER_FREE_SPACE", OptionTypes.size("bytes", 0, 1L << 44), "268435456")
           .help("Free space in the file system of a container image, in bytes.");
 
-  public static final Option<ImageCheck> IMAGE_CHECK =
-      ALL.add("IMAGE_CHECK", OptionTypes.choice(ImageCheck.class), "warn")
+  public static final Option<ImageCheckMode> IMAGE_CHECK =
+      ALL.add("IMAGE_CHECK", OptionTypes.choice(ImageCheckMode.class), "warn")
           .help(
               "What happens if a file that cannot boot as its type is stored, or a channel is moved to it.");
 
   private PullOptions() {}
 
   public static PullSettings read(NodeConfig config) {
-    Values values = config.values();
+    OptionValues values = config.values();
     HttpSourceOptions web = config.storage().http();
     List<String> hosts =
         Stream.concat(web.hosts().stream(), values.get(PULL_HOSTS).stream()).toList();

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.config;
 
-import dev.assetmanagerd.host.prefetch.PrefetchOptions;
+import dev.assetmanagerd.settings.PrefetchOptions;
 import java.nio.file.Path;
 import java.util.Map;
 
@@ -32,7 +32,7 @@ public final class RolloutOptions {
 
   private RolloutOptions() {}
 
-  public static NodeConfig.Rollouts read(Values values) {
+  public static NodeConfig.Rollouts read(OptionValues values) {
     double bytes = values.get(PREFETCH_CACHE_SHARE) * values.get(StorageOptions.MAX_CACHE_SIZE);
     return new NodeConfig.Rollouts(
         new PrefetchOptions(

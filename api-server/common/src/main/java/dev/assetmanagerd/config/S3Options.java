@@ -33,8 +33,8 @@ public final class S3Options {
       ALL.add("S3_ENDPOINT", OptionTypes.URL)
           .help("URL of an S3-compatible server. Not set: the AWS endpoint of the region.");
 
-  public static final Option<AutoSwitch> S3_PATH_STYLE =
-      ALL.add("S3_PATH_STYLE", OptionTypes.choice(AutoSwitch.class), "auto")
+  public static final Option<OnOffAuto> S3_PATH_STYLE =
+      ALL.add("S3_PATH_STYLE", OptionTypes.choice(OnOffAuto.class), "auto")
           .help(
               "Whether requests name the bucket in their path instead of the host name. `auto`:"
                   + " only if S3_ENDPOINT is set.");
@@ -73,8 +73,8 @@ public final class S3Options {
       ALL.add("S3_PART_SIZE", OptionTypes.size("bytes", 5 << 20, 1 << 30), "16777216")
           .help("Size in bytes of the parts in which larger blobs are stored and fetched.");
 
-  public static final Option<AutoSwitch> S3_DIRECT_HOSTS =
-      ALL.add("S3_DIRECT_HOSTS", OptionTypes.choice(AutoSwitch.class), "auto")
+  public static final Option<OnOffAuto> S3_DIRECT_HOSTS =
+      ALL.add("S3_DIRECT_HOSTS", OptionTypes.choice(OnOffAuto.class), "auto")
           .help(
               "Whether agents transfer saves directly to and from the bucket, with requests"
                   + " that a node signs. An agent that cannot reach the bucket uses the nodes. "
@@ -93,7 +93,7 @@ public final class S3Options {
 
   private S3Options() {}
 
-  static NodeConfig.S3 read(Values values) {
+  static NodeConfig.S3 read(OptionValues values) {
     return new NodeConfig.S3(
         values.find(S3_BUCKET),
         values.get(S3_PREFIX),
@@ -114,7 +114,7 @@ public final class S3Options {
             values.find(S3_SSE_KMS_KEY).orElse("")));
   }
 
-  private static boolean directHosts(Values values) {
+  private static boolean directHosts(OptionValues values) {
     return switch (values.get(S3_DIRECT_HOSTS)) {
       case AUTO ->
           values.find(S3_ENDPOINT).map(endpoint -> suitsHosts(values, endpoint)).orElse(true);
@@ -126,14 +126,14 @@ public final class S3Options {
   /**
    * Packs have the memory of VMs. They must stay encrypted, and reach no other server on a host.
    */
-  private static boolean suitsHosts(Values values, URI endpoint) {
+  private static boolean suitsHosts(OptionValues values, URI endpoint) {
     return (endpoint.getScheme().equals("https")
             || values.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED)
         && (!Endpoint.isLoopback(endpoint.getHost())
             || Endpoint.isLoopback(values.get(ServerOptions.ADDRESS)));
   }
 
-  private static boolean pathStyle(Values values) {
+  private static boolean pathStyle(OptionValues values) {
     return switch (values.get(S3_PATH_STYLE)) {
       case AUTO -> values.find(S3_ENDPOINT).isPresent();
       case TRUE -> true;
@@ -142,12 +142,12 @@ public final class S3Options {
   }
 
   /** Whether blobs or backups are in an object store. */
-  private static boolean isUsed(Values values) {
+  private static boolean isUsed(OptionValues values) {
     return values.get(StorageOptions.STORAGE_BACKEND) == StorageKind.S3
         || values.find(BackupOptions.BACKUP_LOCATION).flatMap(BackupLocation::bucket).isPresent();
   }
 
-  private static S3Credentials credentials(Values values) {
+  private static S3Credentials credentials(OptionValues values) {
     Optional<S3Credentials.Key> first = key(values);
     if (first.isEmpty()) {
       return new S3Credentials.DefaultChain();
@@ -171,14 +171,15 @@ public final class S3Options {
             Duration.ofSeconds(1)));
   }
 
-  private static Optional<S3Credentials.Key> key(Values values) {
+  private static Optional<S3Credentials.Key> key(OptionValues values) {
     Optional<Secret> secret = secret(values, S3_SECRET_ACCESS_KEY, S3_SECRET_ACCESS_KEY_FILE);
     return secret(values, S3_ACCESS_KEY_ID, S3_ACCESS_KEY_ID_FILE)
         .flatMap(id -> secret.map(one -> new S3Credentials.Key(id.reveal(), one.reveal())));
   }
 
   /** The value of an option, or the content of its file. Unused files are not read. */
-  private static Optional<Secret> secret(Values values, Option<Secret> text, Option<Path> file) {
+  private static Optional<Secret> secret(
+      OptionValues values, Option<Secret> text, Option<Path> file) {
     Optional<Path> path = values.find(file);
     try {
       return path.isPresent() && isUsed(values)
@@ -189,7 +190,7 @@ public final class S3Options {
     }
   }
 
-  static void check(Values values) {
+  static void check(OptionValues values) {
     if (values.valid(S3_SSE, S3_SSE_KMS_KEY)
         && values.find(S3_SSE_KMS_KEY).isPresent()
         && values.get(S3_SSE) != ServerEncryption.KMS) {
@@ -205,7 +206,7 @@ public final class S3Options {
   }
 
   /** Both halves of a key must be set. With only one, the SDK would silently use another key. */
-  private static void checkKeys(Values values) {
+  private static void checkKeys(OptionValues values) {
     if (!values.valid(
         S3_ACCESS_KEY_ID, S3_SECRET_ACCESS_KEY, S3_ACCESS_KEY_ID_FILE, S3_SECRET_ACCESS_KEY_FILE)) {
       return;
@@ -221,7 +222,7 @@ public final class S3Options {
   }
 
   /** Returns whether this half of the key is set. */
-  private static boolean checkKey(Values values, Option<Secret> text, Option<Path> file) {
+  private static boolean checkKey(OptionValues values, Option<Secret> text, Option<Path> file) {
     Optional<Path> path = values.find(file);
     if (path.isEmpty()) {
       return values.find(text).isPresent();
@@ -241,7 +242,7 @@ public final class S3Options {
    * Backups must not lie below the prefix of the store. Clients can register every object there as
    * an asset, and then read or delete it.
    */
-  private static void checkApart(Values values, BackupLocation backups) {
+  private static void checkApart(OptionValues values, BackupLocation backups) {
     String prefix = values.get(S3_PREFIX);
     if (backups.bucket().equals(values.find(S3_BUCKET))
         && (contains(prefix, backups.key()) || contains(backups.key(), prefix))) {

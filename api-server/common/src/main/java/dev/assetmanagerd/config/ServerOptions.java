@@ -24,7 +24,7 @@ public final class ServerOptions {
 
   private ServerOptions() {}
 
-  public static HostPort api(Values values) {
+  public static HostPort api(OptionValues values) {
     return new HostPort(values.get(ADDRESS), values.get(PORT));
   }
 }

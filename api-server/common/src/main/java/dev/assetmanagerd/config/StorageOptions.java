@@ -1,7 +1,7 @@
 package dev.assetmanagerd.config;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
@@ -128,7 +128,7 @@ public final class StorageOptions {
 
   private StorageOptions() {}
 
-  public static NodeConfig.Storage read(Values values) {
+  public static NodeConfig.Storage read(OptionValues values) {
     return new NodeConfig.Storage(
         values.get(STORAGE_BACKEND),
         root(values).flatMap(values::find),
@@ -160,12 +160,12 @@ public final class StorageOptions {
         new NodeConfig.OldDaemon(values.get(DATABASE_PATH), values.get(LOCAL_STORAGE_PATH)));
   }
 
-  private static boolean isCached(Values values) {
+  private static boolean isCached(OptionValues values) {
     return values.get(STORAGE_BACKEND) != StorageKind.LOCAL
         || !values.get(HTTP_SOURCE_HOSTS).isEmpty();
   }
 
-  private static StorageBackend backend(Values values) {
+  private static StorageBackend backend(OptionValues values) {
     return switch (values.get(STORAGE_BACKEND)) {
       case LOCAL -> StorageBackend.STORAGE_BACKEND_LOCAL;
       case NFS -> StorageBackend.STORAGE_BACKEND_NFS;
@@ -174,7 +174,7 @@ public final class StorageOptions {
   }
 
   /** The option that names the directory of the blobs; empty for an object store. */
-  public static Optional<Option<Path>> root(Values values) {
+  public static Optional<Option<Path>> root(OptionValues values) {
     return switch (values.get(STORAGE_BACKEND)) {
       case LOCAL -> Optional.of(LOCAL_STORAGE_PATH);
       case NFS -> Optional.of(NFS_PATH);
@@ -183,7 +183,7 @@ public final class StorageOptions {
   }
 
   /** The directory or URL of the store, without secrets. */
-  public static String name(Values values) {
+  public static String name(OptionValues values) {
     NodeConfig.S3 s3 = S3Options.read(values);
     return root(values)
         .map(root -> values.get(root).toString())
@@ -200,7 +200,7 @@ public final class StorageOptions {
   }
 
   /** Checks these options and those for S3. */
-  public static void check(Values values) {
+  public static void check(OptionValues values) {
     if (!values.valid(STORAGE_BACKEND)) {
       return;
     }

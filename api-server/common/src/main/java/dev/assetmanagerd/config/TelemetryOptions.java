@@ -46,7 +46,7 @@ public final class TelemetryOptions {
 
   private TelemetryOptions() {}
 
-  public static Optional<Tracing.Settings> tracing(Values values) {
+  public static Optional<Tracing.Settings> tracing(OptionValues values) {
     if (!values.get(OTEL_ENABLED)) {
       return Optional.empty();
     }
@@ -60,7 +60,7 @@ public final class TelemetryOptions {
             values.get(OTEL_SAMPLING_RATE)));
   }
 
-  public static Optional<HostPort> metrics(Values values) {
+  public static Optional<HostPort> metrics(OptionValues values) {
     var address =
         new HostPort(values.get(OTEL_PROMETHEUS_INTERFACE), values.get(OTEL_PROMETHEUS_PORT));
     return values.get(OTEL_PROMETHEUS_ENABLED) ? Optional.of(address) : Optional.empty();

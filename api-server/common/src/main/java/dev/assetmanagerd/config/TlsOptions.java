@@ -63,7 +63,7 @@ public final class TlsOptions {
   private TlsOptions() {}
 
   /** Reads these options and those for access. */
-  public static NodeConfig.Security read(Values values) {
+  public static NodeConfig.Security read(OptionValues values) {
     return new NodeConfig.Security(
         values.get(TLS_MODE),
         values.find(TLS_CERT_FILE),
@@ -81,7 +81,7 @@ public final class TlsOptions {
     return List.of(TLS_CERT_FILE, TLS_KEY_FILE, TLS_CA_FILE);
   }
 
-  public static void check(Values values) {
+  public static void check(OptionValues values) {
     if (values.valid(TLS_MODE, TLS_CERT_FILE, TLS_KEY_FILE, TLS_CA_FILE)) {
       switch (values.get(TLS_MODE)) {
         case DISABLED -> {}
@@ -102,7 +102,7 @@ public final class TlsOptions {
     }
   }
 
-  private static void checkFiles(Values values) {
+  private static void checkFiles(OptionValues values) {
     boolean anonymous = values.find(AccessOptions.ALLOW_ANONYMOUS).orElse(false);
     for (Option<Path> file : files()) {
       boolean onlyForClients = file.equals(TLS_CA_FILE) && ClusterOptions.isAlone(values);
@@ -115,7 +115,7 @@ public final class TlsOptions {
   }
 
   /** With SPIFFE, a node is known only by its SPIFFE ID, not by its host name. */
-  private static void checkSpiffeIds(Values values) {
+  private static void checkSpiffeIds(OptionValues values) {
     for (String name : values.find(TLS_PEER_NAMES).orElse(List.of())) {
       if (!name.startsWith("spiffe://")) {
         values.refuse(

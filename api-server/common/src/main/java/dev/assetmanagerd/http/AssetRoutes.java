@@ -14,8 +14,8 @@ import com.linecorp.armeria.common.stream.StreamWriter;
 import com.linecorp.armeria.server.ServerBuilder;
 import com.linecorp.armeria.server.ServiceRequestContext;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.connect.PlainCalls;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.connect.PlainHttpCalls;
 import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.packing.v1.Packing;
 import io.grpc.StatusRuntimeException;
@@ -23,7 +23,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /** Serves {@code /assets/ID} and {@code /assets/CHANNEL} at a node or an agent. Thread-safe. */
-public final class AssetRoutes implements PlainCalls.Service {
+public final class AssetRoutes implements PlainHttpCalls.Service {
   private static final String ROOT = "/assets";
   private static final String METHODS = "GET, HEAD, PUT";
   private static final Duration LINGER = Duration.ofMillis(500);
@@ -42,7 +42,7 @@ public final class AssetRoutes implements PlainCalls.Service {
 
   private final RpcHttpService rpc;
   private final Packing packing;
-  private final RangeReaders readers = new RangeReaders();
+  private final RangeClientTracker readers = new RangeClientTracker();
 
   /**
    * @param packing {@code PACKING_ZEROS} if the calls go on to another host, or else none
@@ -55,7 +55,8 @@ public final class AssetRoutes implements PlainCalls.Service {
   /** Adds the routes to a server. The upload call limits the size of a body. */
   public void bindTo(ServerBuilder server) {
     server.route().path(ROOT).pathPrefix(ROOT + "/").maxRequestLength(0).build(this);
-    server.childChannelPipelineCustomizer(pipeline -> pipeline.addFirst(new Http1Uploads()));
+    server.childChannelPipelineCustomizer(
+        pipeline -> pipeline.addFirst(new Http1UploadWorkarounds()));
   }
 
   static String pathOf(Asset asset) {
@@ -87,21 +88,22 @@ public final class AssetRoutes implements PlainCalls.Service {
   }
 
   private HttpResponse route(ServiceRequestContext ctx, HttpRequest request) {
-    PlainCalls calls = rpc.plainCalls(ctx, request);
+    PlainHttpCalls calls = rpc.plainCalls(ctx, request);
     String path = ctx.decodedPath();
     String reference = path.substring(Math.min(path.length(), ROOT.length() + 1));
     try {
       return switch (request.method()) {
         case GET, HEAD ->
-            new AssetGet(
+            new AssetGetHandler(
                     calls,
                     request.headers(),
                     reference,
                     packing,
-                    new RangeReaders.Client(readers, ctx, reference))
+                    new RangeClientTracker.Client(readers, ctx, reference))
                 .serve(ctx.queryParams());
         case PUT ->
-            new AssetPut(calls, request.headers(), reference, packing).serve(ctx.queryParams());
+            new AssetPutHandler(calls, request.headers(), reference, packing)
+                .serve(ctx.queryParams());
         default ->
             calls.refuse(
                 ApiErrors.invalid("method", request.method().name(), "must be one of " + METHODS),

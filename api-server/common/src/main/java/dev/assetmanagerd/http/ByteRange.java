@@ -2,7 +2,7 @@ package dev.assetmanagerd.http;
 
 import com.google.common.base.Splitter;
 import com.google.common.primitives.Longs;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;

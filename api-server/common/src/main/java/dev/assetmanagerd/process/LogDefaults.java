@@ -25,7 +25,7 @@ public final class LogDefaults extends ContextAwareBase implements Configurator 
     ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
     appender.setContext(logs);
     appender.setTarget("System.err");
-    appender.setEncoder(new TextLines(/* ofCommand= */ false));
+    appender.setEncoder(new TextLogFormatter(/* ofCommand= */ false));
     appender.start();
     Logger root = logs.getLogger(Logger.ROOT_LOGGER_NAME);
     root.addAppender(appender);

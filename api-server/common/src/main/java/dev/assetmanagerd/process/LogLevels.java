@@ -47,8 +47,8 @@ public final class LogLevels implements AutoCloseable {
 
   private final String configured;
   private final LongSupplier nanoClock;
-  private final LevelRules rules =
-      new LevelRules((LoggerContext) LoggerFactory.getILoggerFactory());
+  private final LogLevelRules rules =
+      new LogLevelRules((LoggerContext) LoggerFactory.getILoggerFactory());
   private final ScheduledThreadPoolExecutor timer = Threads.timer("log-levels");
 
   @GuardedBy("this")
@@ -102,7 +102,7 @@ public final class LogLevels implements AutoCloseable {
     if (!NAME.matcher(logger).matches()) {
       throw new IllegalArgumentException("\"" + logger + "\" cannot be the name of a logger");
     }
-    if (LevelRules.isFixed(logger)) {
+    if (LogLevelRules.isFixed(logger)) {
       throw new IllegalArgumentException("the level of " + logger + " cannot be changed");
     }
     if (!level.isEmpty() && !LEVELS.contains(level.toUpperCase(Locale.ROOT))) {

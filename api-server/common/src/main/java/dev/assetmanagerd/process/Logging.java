@@ -33,18 +33,18 @@ public final class Logging {
   public static void configure(String level) {
     SLF4JBridgeHandler.removeHandlersForRootLogger();
     SLF4JBridgeHandler.install();
-    UnresolvedHosts.install();
-    new LevelRules((LoggerContext) LoggerFactory.getILoggerFactory()).apply(level);
+    UnresolvedHostLogFilter.install();
+    new LogLevelRules((LoggerContext) LoggerFactory.getILoggerFactory()).apply(level);
   }
 
   /** Switches the log to lines of JSON, for programs. */
   public static void writeJson() {
-    encodeWith(new JsonLines());
+    encodeWith(new JsonLogFormatter());
   }
 
   /** For a command that runs a node's code. */
   public static void writeAsWarnings() {
-    encodeWith(new TextLines(/* ofCommand= */ true));
+    encodeWith(new TextLogFormatter(/* ofCommand= */ true));
   }
 
   private static void encodeWith(Encoder<ILoggingEvent> encoder) {

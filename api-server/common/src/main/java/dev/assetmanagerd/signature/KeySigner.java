@@ -1,7 +1,7 @@
 package dev.assetmanagerd.signature;
 
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.signature.Detached.Form;
+import dev.assetmanagerd.signature.UnverifiedSignature.Form;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PublicKey;
@@ -72,7 +72,7 @@ final class KeySigner implements Signer {
   }
 
   @Override
-  public Optional<String> objection(byte[] sha256, Detached signature) {
+  public Optional<String> objection(byte[] sha256, UnverifiedSignature signature) {
     return verifies(sha256, signature.value())
         ? Optional.empty()
         : Optional.of("was not made over this checksum with " + name());

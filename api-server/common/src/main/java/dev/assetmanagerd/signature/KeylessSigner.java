@@ -2,7 +2,7 @@ package dev.assetmanagerd.signature;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.CharMatcher;
-import dev.assetmanagerd.signature.Detached.Form;
+import dev.assetmanagerd.signature.UnverifiedSignature.Form;
 import dev.sigstore.KeylessVerificationException;
 import dev.sigstore.KeylessVerifier;
 import dev.sigstore.VerificationOptions;
@@ -38,7 +38,7 @@ final class KeylessSigner implements Signer {
   private static final String KNOWN_ROOT =
       "application/vnd.dev.sigstore.trustedroot+json;version=0.1";
 
-  private final Identity identity;
+  private final SignerIdentityPattern identity;
   private final String rootFile;
   private final String issuer;
   private final KeylessVerifier verifier;
@@ -49,7 +49,8 @@ final class KeylessSigner implements Signer {
    *
    * @throws IllegalArgumentException with a message that follows the name of the file
    */
-  KeylessSigner(Identity identity, String issuer, String rootFile, String trustedRoot) {
+  KeylessSigner(
+      SignerIdentityPattern identity, String issuer, String rootFile, String trustedRoot) {
     this.rootFile = rootFile;
     this.identity = identity;
     this.issuer = issuer;
@@ -84,7 +85,7 @@ final class KeylessSigner implements Signer {
   }
 
   @Override
-  public Optional<String> objection(byte[] sha256, Detached signature) {
+  public Optional<String> objection(byte[] sha256, UnverifiedSignature signature) {
     try {
       Bundle bundle = Bundle.from(new StringReader(signature.json()));
       X509Certificate certificate = Certificates.getLeaf(bundle.getCertPath());
@@ -138,7 +139,7 @@ final class KeylessSigner implements Signer {
 
   /** A pattern accepts many identities, and two Sigstore instances may vouch for the same one. */
   @Override
-  public String nameIn(Detached signature) {
+  public String nameIn(UnverifiedSignature signature) {
     try {
       Bundle bundle = Bundle.from(new StringReader(signature.json()));
       List<?> name =

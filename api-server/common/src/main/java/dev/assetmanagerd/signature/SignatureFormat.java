@@ -2,7 +2,7 @@ package dev.assetmanagerd.signature;
 
 import com.google.common.base.CharMatcher;
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.signature.Detached.Form;
+import dev.assetmanagerd.signature.UnverifiedSignature.Form;
 import dev.assetmanagerd.text.FileText;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
@@ -47,7 +47,7 @@ public final class SignatureFormat {
   }
 
   /** Reads a signature, or fails as {@link #check} does. */
-  static Detached read(ByteString signature) {
+  static UnverifiedSignature read(ByteString signature) {
     if (signature.size() > MAX_BYTES) {
       throw new IllegalArgumentException(
           "has %s bytes; at most %s are allowed".formatted(signature.size(), MAX_BYTES));
@@ -65,7 +65,7 @@ public final class SignatureFormat {
       throw new IllegalArgumentException("is empty");
     }
     if (text.startsWith("{")) {
-      return BundleReader.read(text);
+      return SigstoreBundleReader.read(text);
     }
     if (text.startsWith("-----BEGIN PGP")) {
       throw new IllegalArgumentException("is in OpenPGP format, which is not supported");
@@ -86,16 +86,16 @@ public final class SignatureFormat {
     throw new IllegalArgumentException(UNKNOWN);
   }
 
-  private static Detached ed25519(ByteString value) {
-    return new Detached(Form.ED25519, value, ByteString.EMPTY, "");
+  private static UnverifiedSignature ed25519(ByteString value) {
+    return new UnverifiedSignature(Form.ED25519, value, ByteString.EMPTY, "");
   }
 
-  private static Detached ecdsa(ByteString value) {
+  private static UnverifiedSignature ecdsa(ByteString value) {
     if (value.size() > P256_BYTES_MAX) {
       throw new IllegalArgumentException(
           "is an ECDSA signature on a larger curve than P-256, which is not supported");
     }
-    return new Detached(Form.ECDSA, value, ByteString.EMPTY, "");
+    return new UnverifiedSignature(Form.ECDSA, value, ByteString.EMPTY, "");
   }
 
   /** A DER sequence that begins with an integer. No text has the byte of that tag. */

@@ -42,13 +42,13 @@ public final class SignaturePolicy {
   /** A rule, and the hash of a checksum with signatures that met it. */
   private record Verified(String rule, HashCode evidence) {}
 
-  private final List<Rule> rules;
+  private final List<SignatureRule> rules;
 
   // No verification depends on the present time, so entries need not expire.
   private final Cache<Verified, Boolean> verified =
       CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
 
-  private SignaturePolicy(List<Rule> rules) {
+  private SignaturePolicy(List<SignatureRule> rules) {
     this.rules = rules;
   }
 
@@ -59,7 +59,7 @@ public final class SignaturePolicy {
    * @throws IllegalArgumentException with the line, the rule and the wrong value
    */
   public static SignaturePolicy parse(String text, Path directory) {
-    return new SignaturePolicy(PolicyReader.read(text, directory));
+    return new SignaturePolicy(SignaturePolicyParser.read(text, directory));
   }
 
   /** Whether there are no rules. */
@@ -69,7 +69,10 @@ public final class SignaturePolicy {
 
   /** The name of the first rule that applies to an asset of this type and these labels. */
   public Optional<String> ruleFor(Asset asset) {
-    return rules.stream().filter(rule -> rule.appliesTo(asset)).map(Rule::name).findFirst();
+    return rules.stream()
+        .filter(rule -> rule.appliesTo(asset))
+        .map(SignatureRule::name)
+        .findFirst();
   }
 
   /**
@@ -80,7 +83,7 @@ public final class SignaturePolicy {
    *     that names the first rule that is not, and says why
    */
   public Optional<String> refusal(Asset asset, List<ByteString> signatures) {
-    for (Rule rule : rules) {
+    for (SignatureRule rule : rules) {
       if (rule.appliesTo(asset)) {
         Optional<String> objection = objection(rule, asset.getChecksum(), signatures);
         if (objection.isPresent()) {
@@ -103,7 +106,7 @@ public final class SignaturePolicy {
       List<ByteString> signatures,
       Map<Asset, List<ByteString>> members,
       Function<Asset, Map<String, List<ByteString>>> proofs) {
-    for (Rule rule : rules) {
+    for (SignatureRule rule : rules) {
       for (var member : members.entrySet()) {
         Asset asset = member.getKey();
         if (appliesTo(rule, set, asset)
@@ -127,7 +130,7 @@ public final class SignaturePolicy {
     return rules.stream().anyMatch(rule -> rule.appliesTo(set) || appliesTo(rule, set, member));
   }
 
-  private static boolean appliesTo(Rule rule, Asset set, Asset member) {
+  private static boolean appliesTo(SignatureRule rule, Asset set, Asset member) {
     return rule.appliesTo(member)
         || rule.appliesTo(member.toBuilder().putAllLabels(set.getLabelsMap()).build());
   }
@@ -137,7 +140,7 @@ public final class SignaturePolicy {
     return readFor(checksum, signature).map(read -> signersOf(checksum, read)).orElse(List.of());
   }
 
-  private List<String> signersOf(String checksum, Detached signature) {
+  private List<String> signersOf(String checksum, UnverifiedSignature signature) {
     byte[] sha256 = HexFormat.of().parseHex(checksum);
     return rules.stream()
         .flatMap(rule -> rule.signers().stream())
@@ -155,13 +158,14 @@ public final class SignaturePolicy {
    * because ECDSA signatures and bundles differ at every signing.
    */
   public Set<String> fingerprints(String checksum, ByteString signature) {
-    Detached read = readFor(checksum, signature).orElse(null);
+    UnverifiedSignature read = readFor(checksum, signature).orElse(null);
     if (read == null) {
       return Set.of();
     }
     return switch (read.form()) {
       case ED25519 -> Set.of(HexFormat.of().formatHex(read.value().toByteArray()));
-      case ECDSA, KEY_BUNDLE -> EcdsaKeys.recover(HexFormat.of().parseHex(checksum), read.value());
+      case ECDSA, KEY_BUNDLE ->
+          EcdsaKeyRecovery.recover(HexFormat.of().parseHex(checksum), read.value());
       case KEYLESS_BUNDLE -> {
         // Anybody can write an identity into a certificate, so only a verified one counts.
         List<String> signers = signersOf(checksum, read);
@@ -171,7 +175,7 @@ public final class SignaturePolicy {
   }
 
   /** Empty if the signature cannot be one for this checksum. */
-  private static Optional<Detached> readFor(String checksum, ByteString signature) {
+  private static Optional<UnverifiedSignature> readFor(String checksum, ByteString signature) {
     if (!SHA256.matcher(checksum).matches()) {
       return Optional.empty();
     }
@@ -183,7 +187,8 @@ public final class SignaturePolicy {
     }
   }
 
-  private Optional<String> objection(Rule rule, String checksum, List<ByteString> signatures) {
+  private Optional<String> objection(
+      SignatureRule rule, String checksum, List<ByteString> signatures) {
     if (signatures.isEmpty()) {
       // Said before anything about the checksum, which an upload does not have at its start.
       return rule.objection(new byte[0], signatures);

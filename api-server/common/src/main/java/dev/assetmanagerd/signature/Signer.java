@@ -5,20 +5,20 @@ import java.util.Optional;
 /** Somebody whose signatures count for a rule. Thread-safe. */
 interface Signer {
   /** Whether this signer can have made a signature of this form. */
-  boolean makes(Detached.Form form);
+  boolean makes(UnverifiedSignature.Form form);
 
   /**
    * Verifies a signature of a form that this signer {@link #makes}.
    *
    * @return empty if this signer signed the digest; otherwise why not, to follow "the signature"
    */
-  Optional<String> objection(byte[] sha256, Detached signature);
+  Optional<String> objection(byte[] sha256, UnverifiedSignature signature);
 
   /** Names this signer in a refusal. */
   String name();
 
   /** Names who made a signature that this signer has no objection to. */
-  default String nameIn(Detached signature) {
+  default String nameIn(UnverifiedSignature signature) {
     return name();
   }
 }

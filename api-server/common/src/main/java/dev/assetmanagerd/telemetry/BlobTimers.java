@@ -1,10 +1,10 @@
 package dev.assetmanagerd.telemetry;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
@@ -64,12 +64,12 @@ public final class BlobTimers {
 
   /** Returns the store with its operations measured, and shown in the traces of calls. */
   public BlobStore measured(BlobStore store) {
-    return new ObservedBlobStore(store, this);
+    return new InstrumentedBlobStore(store, this);
   }
 
   /** Returns the parts with their operations measured. */
-  public BlobParts measured(BlobParts parts) {
-    return new TimedBlobParts(parts, this);
+  public UploadPartStore measured(UploadPartStore parts) {
+    return new TimedUploadPartStore(parts, this);
   }
 
   /**

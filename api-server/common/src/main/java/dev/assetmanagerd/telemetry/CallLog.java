@@ -2,9 +2,9 @@ package dev.assetmanagerd.telemetry;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
-import dev.assetmanagerd.connect.CallEnd;
-import dev.assetmanagerd.process.LineLimit;
+import dev.assetmanagerd.connect.CallEndNotifier;
 import dev.assetmanagerd.process.LogContext;
+import dev.assetmanagerd.process.LogRateLimiter;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -42,9 +42,9 @@ public final class CallLog implements ServerInterceptor {
   private final long slowNanos;
   private final LongSupplier nanoClock;
   private final DoubleSupplier chance;
-  private final LineLimit notable;
-  private final LineLimit others;
-  private final LineLimit all;
+  private final LogRateLimiter notable;
+  private final LogRateLimiter others;
+  private final LogRateLimiter all;
 
   /**
    * @param share how many of the other calls are logged, from 0 to 1
@@ -57,9 +57,9 @@ public final class CallLog implements ServerInterceptor {
     this.slowNanos = slow.toNanos();
     this.nanoClock = nanoClock;
     this.chance = chance;
-    this.notable = new LineLimit(NOTABLE_PER_SECOND, Duration.ofSeconds(1), nanoClock);
-    this.others = new LineLimit(OTHERS_PER_SECOND, Duration.ofSeconds(1), nanoClock);
-    this.all = new LineLimit(ALL_PER_SECOND, Duration.ofSeconds(1), nanoClock);
+    this.notable = new LogRateLimiter(NOTABLE_PER_SECOND, Duration.ofSeconds(1), nanoClock);
+    this.others = new LogRateLimiter(OTHERS_PER_SECOND, Duration.ofSeconds(1), nanoClock);
+    this.all = new LogRateLimiter(ALL_PER_SECOND, Duration.ofSeconds(1), nanoClock);
   }
 
   @Override
@@ -71,7 +71,7 @@ public final class CallLog implements ServerInterceptor {
     long began = nanoClock.getAsLong();
     String caller = Caller.current().name();
     LogContext context = LogContext.current();
-    return CallEnd.startCall(
+    return CallEndNotifier.startCall(
         next,
         call,
         headers,
@@ -87,10 +87,10 @@ public final class CallLog implements ServerInterceptor {
     String method = call.getMethodDescriptor().getFullMethodName();
     boolean slow = nanos >= slowNanos && !waitsByDesign(call.getMethodDescriptor());
     Level level = Level.INFO;
-    LineLimit limit;
+    LogRateLimiter limit;
     if (slow || isNotable(status.getCode())) {
       limit = notable;
-    } else if (!Rpc.isHousekeeping(method) && chance.getAsDouble() < share) {
+    } else if (!RpcSpanAttributes.isHousekeeping(method) && chance.getAsDouble() < share) {
       limit = others;
     } else if (log.isDebugEnabled()) {
       level = Level.DEBUG;
@@ -99,7 +99,7 @@ public final class CallLog implements ServerInterceptor {
       return;
     }
     long leftOut = limit.take();
-    if (leftOut == LineLimit.LEFT_OUT) {
+    if (leftOut == LogRateLimiter.LEFT_OUT) {
       return;
     }
     LoggingEventBuilder line =
@@ -130,6 +130,6 @@ public final class CallLog implements ServerInterceptor {
   }
 
   private static boolean isNotable(Status.Code code) {
-    return Rpc.isServerFailure(code) || code == Status.Code.RESOURCE_EXHAUSTED;
+    return RpcSpanAttributes.isServerFailure(code) || code == Status.Code.RESOURCE_EXHAUSTED;
   }
 }

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.telemetry;
 
-import dev.assetmanagerd.access.ClientCalls;
-import dev.assetmanagerd.access.Limit;
-import dev.assetmanagerd.access.Refusals;
+import dev.assetmanagerd.access.ClientCallLimiter;
+import dev.assetmanagerd.access.LimitKind;
+import dev.assetmanagerd.access.LimitRejectionCounters;
 import java.util.Locale;
 import java.util.function.LongSupplier;
 
@@ -10,12 +10,12 @@ import java.util.function.LongSupplier;
 public final class CallMetrics {
   private CallMetrics() {}
 
-  public static void bind(ClientCalls calls, Meters meters) {
+  public static void bind(ClientCallLimiter calls, Meters meters) {
     meters.gauge("assetmanager_calls_in_flight", "Calls of clients under way", calls::inFlight);
   }
 
-  public static void bind(Refusals refusals, LongSupplier writes, Meters meters) {
-    for (Limit limit : Limit.values()) {
+  public static void bind(LimitRejectionCounters refusals, LongSupplier writes, Meters meters) {
+    for (LimitKind limit : LimitKind.values()) {
       refusal(limit.name().toLowerCase(Locale.ROOT), () -> refusals.of(limit), meters);
     }
     refusal("write_wait", writes, meters);

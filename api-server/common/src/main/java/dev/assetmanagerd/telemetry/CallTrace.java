@@ -32,7 +32,7 @@ public final class CallTrace {
   private final Tracer tracer;
   private final Span span;
 
-  CallTrace(Tracer tracer, Span span) {
+  public CallTrace(Tracer tracer, Span span) {
     this.tracer = tracer;
     this.span = span;
   }
@@ -65,7 +65,7 @@ public final class CallTrace {
   }
 
   /** Begins a span of the trace. The caller ends it. */
-  Span begin(String name, SpanKind kind) {
+  public Span begin(String name, SpanKind kind) {
     return tracer
         .spanBuilder(name)
         .setParent(io.opentelemetry.context.Context.root().with(span))
@@ -87,7 +87,7 @@ public final class CallTrace {
       return work.run();
     } catch (Exception e) { // thrown again as it is
       part.setStatus(StatusCode.ERROR);
-      part.setAttribute(Rpc.ERROR, e.getClass().getName());
+      part.setAttribute(RpcSpanAttributes.ERROR, e.getClass().getName());
       throw e;
     } finally {
       part.end();
@@ -106,8 +106,11 @@ public final class CallTrace {
     if (!span.getSpanContext().isValid() && LogContext.current() == null) {
       return call;
     }
-    Span part = isRecorded() ? beginCall(method.getFullMethodName(), Rpc.GRPC, address) : span;
-    return new MadeCall<>(call, part, isRecorded(), LogContext.current());
+    Span part =
+        isRecorded()
+            ? beginCall(method.getFullMethodName(), RpcSpanAttributes.GRPC, address)
+            : span;
+    return new TracedClientCall<>(call, part, isRecorded(), LogContext.current());
   }
 
   /**
@@ -120,19 +123,21 @@ public final class CallTrace {
     if (!isRecorded()) {
       return call.apply(Map.of());
     }
-    Span part = beginCall(method, Rpc.CONNECT, address);
+    Span part = beginCall(method, RpcSpanAttributes.CONNECT, address);
     CompletableFuture<T> answer =
         call.apply(Map.of(TraceHeaders.TRACEPARENT, TraceHeaders.traceparent(part)));
     return answer.whenComplete(
         (done, failure) ->
-            Rpc.endMade(part, failure == null ? Status.OK : Status.fromThrowable(failure)));
+            RpcSpanAttributes.endMade(
+                part, failure == null ? Status.OK : Status.fromThrowable(failure)));
   }
 
-  Span beginCall(String method, String system, String address) {
+  public Span beginCall(String method, String system, String address) {
     Span part = begin(method, SpanKind.CLIENT);
-    part.setAttribute(Rpc.SYSTEM, system).setAttribute(Rpc.METHOD, method);
+    part.setAttribute(RpcSpanAttributes.SYSTEM, system)
+        .setAttribute(RpcSpanAttributes.METHOD, method);
     int colon = address.lastIndexOf(':');
-    part.setAttribute(Rpc.SERVER, colon < 0 ? address : address.substring(0, colon));
+    part.setAttribute(RpcSpanAttributes.SERVER, colon < 0 ? address : address.substring(0, colon));
     return part;
   }
 }

@@ -30,9 +30,10 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
   private static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final Duration KEPT = Duration.ofMinutes(2);
 
-  private record Room(long freeBytes, long sizeBytes, Optional<DiskStat> inodes, long atNanos) {}
+  private record DiskSpace(
+      long freeBytes, long sizeBytes, Optional<DiskStat> inodes, long atNanos) {}
 
-  private final Map<String, Room> rooms = new ConcurrentHashMap<>();
+  private final Map<String, DiskSpace> spaces = new ConcurrentHashMap<>();
   private final LongSupplier nanoClock;
   private final ScheduledExecutorService threads;
 
@@ -51,9 +52,9 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
   private void poll(String volume, Path directory) {
     try {
       FileStore store = Files.getFileStore(directory);
-      rooms.put(
+      spaces.put(
           volume,
-          new Room(
+          new DiskSpace(
               store.getUsableSpace(),
               store.getTotalSpace(),
               DiskStat.of(directory).filter(disk -> disk.inodes() > 0),
@@ -65,29 +66,29 @@ final class DiskMetrics implements MultiCollector, AutoCloseable {
 
   @Override
   public MetricSnapshots collect() {
-    Families families = new Families();
+    MetricFamilies families = new MetricFamilies();
     long now = nanoClock.getAsLong();
-    rooms.forEach(
-        (volume, room) -> {
-          if (now - room.atNanos() <= KEPT.toNanos()) {
+    spaces.forEach(
+        (volume, space) -> {
+          if (now - space.atNanos() <= KEPT.toNanos()) {
             Labels labels = Labels.of("volume", volume);
             families.gauge(
                 "assetmanager_disk_free_bytes",
                 "Room left for this node, by what is kept there",
                 labels,
-                room.freeBytes());
+                space.freeBytes());
             families.gauge(
                 "assetmanager_disk_size_bytes",
                 "Size of the file system, by what is kept there",
                 labels,
-                room.sizeBytes());
-            room.inodes().ifPresent(disk -> addInodes(families, labels, disk));
+                space.sizeBytes());
+            space.inodes().ifPresent(disk -> addInodes(families, labels, disk));
           }
         });
     return families.toSnapshots();
   }
 
-  private static void addInodes(Families families, Labels labels, DiskStat disk) {
+  private static void addInodes(MetricFamilies families, Labels labels, DiskStat disk) {
     families.gauge(
         "assetmanager_disk_free_inodes",
         "Files that can still be created, by what is kept there",

@@ -4,7 +4,7 @@ import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.common.MediaType;
 import com.linecorp.armeria.server.HttpService;
-import dev.assetmanagerd.access.Expiry;
+import dev.assetmanagerd.access.CredentialExpiry;
 import dev.assetmanagerd.node.v1.WriteCounters;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ServerInterceptor;
@@ -36,7 +36,8 @@ public final class Metrics implements AutoCloseable {
   private static final MediaType EXPOSITION =
       MediaType.parse("text/plain; version=0.0.4; charset=utf-8");
 
-  final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+  public final PrometheusMeterRegistry registry =
+      new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
   private final Meters meters = new Meters(registry);
   private final ProcessMetrics process = new ProcessMetrics(registry);
   private final Deque<DiskMetrics> disks = new ArrayDeque<>();
@@ -101,7 +102,7 @@ public final class Metrics implements AutoCloseable {
   }
 
   /** Shows when other credentials expire. */
-  public void expiries(Supplier<Stream<Expiry>> next) {
+  public void expiries(Supplier<Stream<CredentialExpiry>> next) {
     GaugeWithCallback.builder()
         .name("assetmanager_credential_expiry_timestamp_seconds")
         .help("When the next credential of each kind expires")

@@ -1,12 +1,12 @@
 package dev.assetmanagerd.telemetry;
 
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 
 /** Metrics of the threads that access the directory of blobs. */
 public final class StoreMetrics {
   private StoreMetrics() {}
 
-  public static void bind(BoundedSteps steps, Meters meters) {
+  public static void bind(TimeLimitedIoRunner steps, Meters meters) {
     meters.gauge(
         "assetmanager_store_steps_running",
         "Steps under way in the directory of blobs",

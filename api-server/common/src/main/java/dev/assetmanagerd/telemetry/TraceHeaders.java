@@ -9,7 +9,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Reads and writes the headers that carry a trace: {@code traceparent} and {@code tracestate}. */
-final class TraceHeaders {
+public final class TraceHeaders {
   private static final W3CTraceContextPropagator FORM = W3CTraceContextPropagator.getInstance();
   static final String TRACEPARENT = "traceparent";
 
@@ -35,12 +35,12 @@ final class TraceHeaders {
    * Returns a context with the parent span that a request names. The context is empty if the
    * headers are missing or invalid.
    */
-  static Context read(Metadata headers) {
+  public static Context read(Metadata headers) {
     return FORM.extract(Context.root(), headers, FROM_METADATA);
   }
 
   /** Does the same for the value of one {@code traceparent}. */
-  static Context read(String traceparent) {
+  public static Context read(String traceparent) {
     return FORM.extract(Context.root(), Map.of(TRACEPARENT, traceparent), FROM_MAP);
   }
 
@@ -59,7 +59,7 @@ final class TraceHeaders {
   }
 
   /** Returns the {@code traceparent} of a span; empty if the span is invalid. */
-  static String traceparent(Span span) {
+  public static String traceparent(Span span) {
     Map<String, String> headers = new HashMap<>();
     FORM.inject(
         Context.root().with(span),

@@ -31,8 +31,8 @@ public final class Tracing implements AutoCloseable {
 
   private final LongSupplier lost;
   private final Runnable stop;
-  final Tracer tracer;
-  final Clock clock;
+  public final Tracer tracer;
+  public final Clock clock;
 
   /**
    * Where traces are sent, and what they say about the node.
@@ -116,7 +116,7 @@ public final class Tracing implements AutoCloseable {
 
   /** The first interceptor of all services. */
   public ServerInterceptor servedCalls() {
-    return new ServedCalls(tracer);
+    return new ServerCallTracing(tracer);
   }
 
   /** Number of spans that could not be sent. */

@@ -68,7 +68,7 @@ class AccessTokensTest {
                 .replace("HASH", "0".repeat(64)));
 
     assertThat(tokens.nextExpiry(Instant.parse("2030-01-01T00:00:00Z")))
-        .contains(new Expiry("token", "next", Instant.parse("2032-01-01T00:00:00Z")));
+        .contains(new CredentialExpiry("token", "next", Instant.parse("2032-01-01T00:00:00Z")));
     assertThat(tokens.nextExpiry(Instant.parse("2034-01-01T00:00:00Z"))).isEmpty();
   }
 }

@@ -14,6 +14,6 @@ class ConfigurationPageTest {
 
     assertThat(Files.readString(page))
         .as("docs/configuration.md; run: ./assetmanagerd config reference > docs/configuration.md")
-        .isEqualTo(ConfigText.reference());
+        .isEqualTo(ConfigPrinter.reference());
   }
 }

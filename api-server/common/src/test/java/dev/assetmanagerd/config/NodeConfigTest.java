@@ -7,18 +7,18 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.access.AccessPolicy;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.build.BuildSettings;
-import dev.assetmanagerd.garbage.GarbageOptions;
-import dev.assetmanagerd.host.prefetch.PrefetchOptions;
-import dev.assetmanagerd.image.ImageCheck;
-import dev.assetmanagerd.lease.LeaseLimits;
-import dev.assetmanagerd.pull.PullSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
+import dev.assetmanagerd.settings.BuildSettings;
+import dev.assetmanagerd.settings.GarbageOptions;
+import dev.assetmanagerd.settings.LeaseLimits;
+import dev.assetmanagerd.settings.PrefetchOptions;
+import dev.assetmanagerd.settings.PullSettings;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSourceOptions;
 import dev.assetmanagerd.storage.http.WebProxy;
-import dev.assetmanagerd.storage.place.FileAccess;
 import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
@@ -247,7 +247,7 @@ class NodeConfigTest {
                     5,
                     Duration.ofHours(2),
                     new NodeConfig.Join(
-                        List.of(new HostPort("h4", 9001), h2Api), JoinAs.VOTER, false)),
+                        List.of(new HostPort("h4", 9001), h2Api), JoinRole.VOTER, false)),
                 new NodeConfig.Storage(
                     StorageKind.NFS,
                     Optional.of(Path.of("/d/nfs")),
@@ -277,18 +277,18 @@ class NodeConfigTest {
                         StorageBackend.STORAGE_BACKEND_NFS,
                         12,
                         Duration.ofSeconds(14),
-                        ImageCheck.REFUSE),
+                        ImageCheckMode.REFUSE),
                     Duration.ofHours(45),
                     1 << 20,
                     Optional.of("kernels/vmlinux"),
                     new NodeConfig.OldDaemon(Path.of("/d/assets.db"), Path.of("/d/local"))),
                 List.of(Path.of("/d/j1"), Path.of("/d/j2")),
-                new dev.assetmanagerd.host.prepare.PrepareOptions(
+                new dev.assetmanagerd.settings.PrepareSettings(
                     PlacementMode.COPY,
                     PlacementMode.COPY,
                     PlacementMode.LINK,
                     PlacementMode.LINK,
-                    new FileAccess(
+                    new FileOwnerAndMode(
                         Optional.of(new FileOwner(123, 456)),
                         PosixFilePermissions.fromString("rw-rw----")),
                     true,
@@ -514,7 +514,8 @@ class NodeConfigTest {
   @Test
   void groupsOfOptionsCanBeReadOnTheirOwn() throws Exception {
     List<OptionGroup> groups = List.of(ServerOptions.ALL, StorageOptions.ALL, TlsOptions.ALL);
-    Values values = Values.read(environment("PORT", "9001", "LOCAL_PATH", "/x"), groups);
+    OptionValues values =
+        OptionValues.read(environment("PORT", "9001", "LOCAL_PATH", "/x"), groups);
     StorageOptions.check(values);
     TlsOptions.check(values);
     values.requireValid();
@@ -522,7 +523,7 @@ class NodeConfigTest {
     assertThat(ServerOptions.api(values).port()).isEqualTo(9001);
     assertThat(StorageOptions.read(values).root()).contains(Path.of("/x"));
     assertThat(TlsOptions.read(values).mode()).isEqualTo(TlsMode.SPIFFE);
-    assertThatThrownBy(Values.read(environment("GC_ENABLED", "true"), groups)::requireValid)
+    assertThatThrownBy(OptionValues.read(environment("GC_ENABLED", "true"), groups)::requireValid)
         .hasMessageContaining("GC_ENABLED is an option of nodes, not of agents");
   }
 
@@ -701,8 +702,8 @@ class NodeConfigTest {
     Map<String, String> off = Map.of("TLS_MODE", "disabled", "DEFAULT_KERNEL", "none");
 
     assertThat(NodeConfig.read(prefixed(off)).storage().defaultKernel()).isEmpty();
-    assertThat(ConfigText.print(prefixed(off))).contains(PREFIX + "DEFAULT_KERNEL=none");
-    assertThat(ConfigText.print(prefixed(Map.of("TLS_MODE", "disabled"))))
+    assertThat(ConfigPrinter.print(prefixed(off))).contains(PREFIX + "DEFAULT_KERNEL=none");
+    assertThat(ConfigPrinter.print(prefixed(Map.of("TLS_MODE", "disabled"))))
         .contains(PREFIX + "DEFAULT_KERNEL=vmlinux ");
   }
 
@@ -724,21 +725,21 @@ class NodeConfigTest {
 
   @Test
   void optionWithoutEffectIsReported() {
-    assertThat(ConfigText.withoutEffect(Map.of(PREFIX + "TLS_CERT_FILE", "/cert")))
+    assertThat(ConfigPrinter.withoutEffect(Map.of(PREFIX + "TLS_CERT_FILE", "/cert")))
         .containsExactly(
             PREFIX + "TLS_CERT_FILE has no effect unless " + PREFIX + "TLS_MODE is file");
-    assertThat(ConfigText.withoutEffect(Map.of(PREFIX + "SPIFFE_SOCKET", "/socket"))).isEmpty();
+    assertThat(ConfigPrinter.withoutEffect(Map.of(PREFIX + "SPIFFE_SOCKET", "/socket"))).isEmpty();
     assertThat(
-            ConfigText.withoutEffect(
+            ConfigPrinter.withoutEffect(
                 Map.of(PREFIX + "TLS_CERT_FILE", "/cert", PREFIX + "TLS_MODE", "file")))
         .isEmpty();
-    assertThat(ConfigText.withoutEffect(Map.of())).isEmpty();
+    assertThat(ConfigPrinter.withoutEffect(Map.of())).isEmpty();
   }
 
   @Test
   void printedConfigurationShowsOriginsButNoSecrets() throws Exception {
     String text =
-        ConfigText.print(
+        ConfigPrinter.print(
             Map.of(
                 PREFIX + "TLS_MODE", "disabled",
                 PREFIX + "LOCAL_PATH", "/x",
@@ -751,7 +752,7 @@ class NodeConfigTest {
         .contains(PREFIX + "GC_MAX_AGE=168h  # default\n")
         .contains(PREFIX + "CLUSTER_PEERS=n1=127.0.0.1:8084/127.0.0.1:8083  # default\n")
         .doesNotContain("hush");
-    assertThatThrownBy(() -> ConfigText.print(Map.of(PREFIX + "PORT", "x")))
+    assertThatThrownBy(() -> ConfigPrinter.print(Map.of(PREFIX + "PORT", "x")))
         .isInstanceOf(ConfigurationException.class);
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.rootfs.TestShell;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -133,7 +134,7 @@ class ImageContentTest {
       throws Exception {
     TestShell.run(directory, script);
 
-    ImageContent content = ImageCheck.read(FileChannel.open(directory.resolve("f")));
+    ImageContent content = ImageCheckMode.read(FileChannel.open(directory.resolve("f")));
 
     assertThat(content.description()).startsWith(description);
     assertThat(

@@ -67,11 +67,12 @@ class LogLinesTest {
 
     LoggingEvent event = event("said", new Object[0]);
 
-    assertThat(TextLines.of(event, "")).isEqualTo("2026-03-02T09:14:07.512Z WARN  place - said\n");
+    assertThat(TextLogFormatter.of(event, ""))
+        .isEqualTo("2026-03-02T09:14:07.512Z WARN  place - said\n");
     assertThat(
             new LogContext("r1", "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331")
                 .attachTo(Context.ROOT)
-                .call(() -> TextLines.of(event, "")))
+                .call(() -> TextLogFormatter.of(event, "")))
         .isEqualTo(
             "2026-03-02T09:14:07.512Z WARN  place - said"
                 + " trace_id=0af7651916cd43dd8448eb211c80319c span_id=b7ad6b7169203331\n");
@@ -79,7 +80,7 @@ class LogLinesTest {
 
   @Test
   void commandPrintsAWarningWithoutTimeOrClass() {
-    assertThat(new TextLines(true).encode(event("said", new Object[0])))
+    assertThat(new TextLogFormatter(true).encode(event("said", new Object[0])))
         .asString()
         .isEqualTo("warning: said\n");
   }
@@ -87,12 +88,12 @@ class LogLinesTest {
   @Test
   void linesAboveTheLimitAreCounted() {
     AtomicLong now = new AtomicLong(Long.MAX_VALUE - 5); // monotonic time may overflow
-    LineLimit limit = new LineLimit(2, Duration.ofSeconds(1), now::get);
+    LogRateLimiter limit = new LogRateLimiter(2, Duration.ofSeconds(1), now::get);
 
     assertThat(limit.take()).isZero();
     assertThat(limit.take()).isZero();
-    assertThat(limit.take()).isEqualTo(LineLimit.LEFT_OUT);
-    assertThat(limit.take()).isEqualTo(LineLimit.LEFT_OUT);
+    assertThat(limit.take()).isEqualTo(LogRateLimiter.LEFT_OUT);
+    assertThat(limit.take()).isEqualTo(LogRateLimiter.LEFT_OUT);
     now.addAndGet(Duration.ofSeconds(1).toNanos());
     assertThat(limit.take()).isEqualTo(2);
     assertThat(limit.take()).isZero();
@@ -105,7 +106,7 @@ class LogLinesTest {
   }
 
   private static JsonObject parsed(LoggingEvent event) {
-    JsonLines encoder = new JsonLines();
+    JsonLogFormatter encoder = new JsonLogFormatter();
     String line = new String(encoder.encode(event), StandardCharsets.UTF_8);
     assertThat(line).endsWith("}\n").doesNotContain("\u2028");
     assertThat(line.indexOf('\n')).as("one line").isEqualTo(line.length() - 1);

@@ -8,7 +8,7 @@ import java.util.Map;
 
 /**
  * Writes the commands with which debugfs fills a file system. All texts of the image are quoted,
- * and {@link Layers} has left out those with line breaks. Use it once.
+ * and {@link ContainerLayerExtractor} has left out those with line breaks. Use it once.
  */
 final class DebugfsScript {
   /** debugfs reads longer lines in pieces, and would run each piece as a command. */

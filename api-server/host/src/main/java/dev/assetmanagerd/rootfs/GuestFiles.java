@@ -29,7 +29,7 @@ public final class GuestFiles {
   }
 
   /** Adds what builderd puts into its images. metald's init needs it. */
-  public void addForMetald(Program program) throws IOException {
+  public void addForMetald(ContainerEntrypoint program) throws IOException {
     Gson json = new GsonBuilder().disableHtmlEscaping().create();
     write("/container.env", json.toJson(program.environment()));
     write("/container.cmd", json.toJson(program.arguments()));

@@ -5,7 +5,7 @@ import com.google.common.base.Splitter;
 import com.google.common.base.Strings;
 import com.google.common.io.Resources;
 import dev.assetmanagerd.archive.BadImageException;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.image.ElfFile;
 import dev.assetmanagerd.text.ShellText;
 import java.io.IOException;
@@ -33,7 +33,8 @@ public final class GuestInit {
 
   private GuestInit() {}
 
-  public static void install(GuestFiles files, Program program, byte[] busybox) throws IOException {
+  public static void install(GuestFiles files, ContainerEntrypoint program, byte[] busybox)
+      throws IOException {
     if (program.arguments().isEmpty()) {
       throw new BadImageException("the image has neither an entry point nor a command to run");
     }
@@ -61,7 +62,7 @@ public final class GuestInit {
     return isInstalled(files) && files.isExecutable(HOME + "/grow");
   }
 
-  private static void installScript(GuestFiles files, Program program, byte[] busybox)
+  private static void installScript(GuestFiles files, ContainerEntrypoint program, byte[] busybox)
       throws IOException {
     GuestUser user =
         GuestUser.resolve(
@@ -70,7 +71,8 @@ public final class GuestInit {
             files.read("/etc/group"));
     files.write(HOME + "/busybox", 0755, busybox);
     files.symlink(HOME + "/sh", "busybox");
-    Optional<byte[]> grow = ElfFile.of(busybox).map(ElfFile::architecture).flatMap(GrowProgram::of);
+    Optional<byte[]> grow =
+        ElfFile.of(busybox).map(ElfFile::architecture).flatMap(Ext4ResizeProgram::of);
     if (grow.isPresent()) {
       files.write(HOME + "/grow", 0755, grow.get());
     }
@@ -96,7 +98,7 @@ public final class GuestInit {
   }
 
   /** Returns the shell code that the script reads. All texts of the image are quoted. */
-  static String settings(Program program, GuestUser user) throws BadImageException {
+  static String settings(ContainerEntrypoint program, GuestUser user) throws BadImageException {
     Map<String, String> variables = program.variables();
     String path = variables.computeIfAbsent("PATH", name -> DEFAULT_PATH);
     variables.remove("HOME", "");

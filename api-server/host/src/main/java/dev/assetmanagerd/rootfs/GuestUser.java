@@ -2,7 +2,7 @@ package dev.assetmanagerd.rootfs;
 
 import com.google.common.base.Splitter;
 import dev.assetmanagerd.archive.BadImageException;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;

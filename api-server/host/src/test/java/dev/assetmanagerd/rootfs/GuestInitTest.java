@@ -72,9 +72,10 @@ class GuestInitTest {
   @CanIgnoreReturnValue
   private String initAfterInstalling(String config) throws IOException {
     FileTree tree = new FileTree(directory, 1 << 20, 100);
-    new Layers(tree).addLayer(new ByteArrayInputStream(new TestLayer().files("sbin/init").bytes()));
+    new ContainerLayerExtractor(tree)
+        .addLayer(new ByteArrayInputStream(new TestLayer().files("sbin/init").bytes()));
     GuestFiles files = new GuestFiles(tree);
-    GuestInit.install(files, new Gson().fromJson(config, Program.class), new byte[1]);
+    GuestInit.install(files, new Gson().fromJson(config, ContainerEntrypoint.class), new byte[1]);
     return files.read(GuestFiles.METALD_INIT);
   }
 }

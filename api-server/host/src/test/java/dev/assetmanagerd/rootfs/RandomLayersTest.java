@@ -129,7 +129,7 @@ class RandomLayersTest {
     Path files = Files.createDirectories(directory.resolve("files"));
     MoreFiles.deleteDirectoryContents(files);
     FileTree tree = new FileTree(files, 1 << 20, 1000);
-    Layers layers = new Layers(tree);
+    ContainerLayerExtractor layers = new ContainerLayerExtractor(tree);
     for (List<Item> items : stack) {
       layers.addLayer(new ByteArrayInputStream(tar(items)));
     }

@@ -25,7 +25,7 @@ class RootfsTest {
   private FileTree tree(TestLayer... layers) throws IOException {
     FileTree tree = new FileTree(Files.createTempDirectory(directory, ""), 1 << 20, 1000);
     for (TestLayer layer : layers) {
-      new Layers(tree).addLayer(new ByteArrayInputStream(layer.bytes()));
+      new ContainerLayerExtractor(tree).addLayer(new ByteArrayInputStream(layer.bytes()));
     }
     return tree;
   }
@@ -84,7 +84,7 @@ class RootfsTest {
     FileTree tree = tree(new TestLayer().files("usr/sbin/").symlink("sbin", "/../usr/sbin"));
     assertThat(new GuestFiles(tree).init()).isEmpty();
 
-    new Layers(tree)
+    new ContainerLayerExtractor(tree)
         .addOverlay(
             new ByteArrayInputStream(new TestLayer().files("./", "sbin/", "sbin/init").bytes()));
 
@@ -116,7 +116,10 @@ class RootfsTest {
     for (Map.Entry<byte[], String> layer : bad.entrySet()) {
       FileTree tree = new FileTree(directory, 500, 1000);
       assertThatExceptionOfType(BadImageException.class)
-          .isThrownBy(() -> new Layers(tree).addLayer(new ByteArrayInputStream(layer.getKey())))
+          .isThrownBy(
+              () ->
+                  new ContainerLayerExtractor(tree)
+                      .addLayer(new ByteArrayInputStream(layer.getKey())))
           .withMessageContaining(layer.getValue());
     }
     assertThat(directory.toFile().list()).allMatch(name -> name.matches("\\d+"));

@@ -6,11 +6,12 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.BuildInfo;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.build.BuildRequests;
-import dev.assetmanagerd.build.Builds;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildRequested;
 import dev.assetmanagerd.log.v1.Command;
@@ -20,7 +21,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetPage;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.time.Duration;
@@ -40,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AssetQueries {
   private final RegistryAccess registry;
-  private final Builds builds;
+  private final BuildWaiter builds;
   private final FailPoints failPoints;
   private final Executor executor;
 
@@ -71,7 +72,7 @@ public final class AssetQueries {
    * @param executor continues calls after they have waited for a build; must not refuse tasks
    */
   public AssetQueries(
-      RegistryAccess registry, Builds builds, FailPoints failPoints, Executor executor) {
+      RegistryAccess registry, BuildWaiter builds, FailPoints failPoints, Executor executor) {
     this.registry = registry;
     this.builds = builds;
     this.failPoints = failPoints;
@@ -81,7 +82,8 @@ public final class AssetQueries {
   public CompletableFuture<QueryAssetsResponse> query(CallScope scope, QueryAssetsRequest message) {
     // The caller's build timeout may be half an hour. That is too long to wait for a leader.
     Request request =
-        new Request(scope, message, AssetRequests.query(message), registry.deadlineAfterTransfer());
+        new Request(
+            scope, message, AssetRequestChecks.query(message), registry.deadlineAfterTransfer());
     if (!message.getChannel().isEmpty()) {
       return registry.read(
           scope,
@@ -123,10 +125,10 @@ public final class AssetQueries {
           "build_options.enable_auto_build: no asset matches, and automatic builds are switched off"
               + " on this cluster (BUILDERD_ENABLED); build the image and upload it");
     }
-    if (builds.isBuiltIn() && !view.has(Feature.PULLS)) {
+    if (builds.isBuiltIn() && !view.has(FormatFeature.PULLS)) {
       throw ApiErrors.failedPrecondition(
           "build_options.enable_auto_build: the built-in builder needs format level "
-              + Feature.PULLS.level());
+              + FormatFeature.PULLS.level());
     }
     String id = wanted.getSuggestedAssetId();
     Optional<Asset> holder = id.isEmpty() ? Optional.empty() : view.asset(id);
@@ -141,11 +143,11 @@ public final class AssetQueries {
               + ApiErrors.quoted(id)
               + " exists, but was not built from the requested image; choose another id");
     }
-    Optional<Build> running = before.filter(build -> !Builds.hasEnded(build));
-    if (running.isEmpty() && view.builds().countUnfinished() >= Builds.MAX_UNFINISHED) {
+    Optional<Build> running = before.filter(build -> !BuildWaiter.hasEnded(build));
+    if (running.isEmpty() && view.builds().countUnfinished() >= BuildWaiter.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "build_options.enable_auto_build: "
-              + Builds.MAX_UNFINISHED
+              + BuildWaiter.MAX_UNFINISHED
               + " builds are unfinished already, which is the limit, so try again later;"
               + " nothing was changed");
     }
@@ -180,7 +182,8 @@ public final class AssetQueries {
       return answer(request, index, null);
     }
     Build build = requested.getBuild();
-    if (Builds.hasEnded(build) || !request.message().getBuildOptions().getWaitForCompletion()) {
+    if (BuildWaiter.hasEnded(build)
+        || !request.message().getBuildOptions().getWaitForCompletion()) {
       return answer(request, index, build);
     }
     return awaited(build.getKey(), index, timeout(request.message()), context)
@@ -209,7 +212,7 @@ public final class AssetQueries {
 
   private static QueryAssetsResponse response(
       AssetPage found, AssetQuery query, @Nullable Build build) {
-    AssetPage page = AssetReads.cutToMessageSize(found);
+    AssetPage page = AssetReads.truncateToMessageSize(found);
     QueryAssetsResponse.Builder response =
         QueryAssetsResponse.newBuilder()
             .addAllAssets(page.assets())
@@ -226,12 +229,12 @@ public final class AssetQueries {
             .setBuildId(build.getBuildId())
             .setDockerImage(build.getImage())
             .setAssetId(build.getAssetId());
-    if (Builds.isRefused(build)) {
+    if (BuildWaiter.isRefused(build)) {
       return info.setStatus(BuildRequests.FAILED)
           .setErrorMessage(build.getError() + "; builderd will be asked again")
           .build();
     }
-    if (!Builds.hasEnded(build)) {
+    if (!BuildWaiter.hasEnded(build)) {
       // Clients expect "building" for a build that was just triggered.
       return info.setStatus(BuildRequests.BUILDING).build();
     }

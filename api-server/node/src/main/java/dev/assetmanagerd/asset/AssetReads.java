@@ -6,12 +6,13 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.ListAssetsResponse;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -20,8 +21,8 @@ import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.AssetPage;
-import dev.assetmanagerd.registry.model.AssetStates;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.model.AssetStatusMessages;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import io.grpc.Context;
@@ -43,7 +44,7 @@ public final class AssetReads {
   private final AssetFiles files;
   private final Duration fetchTimeout;
   private final Executor waiting;
-  private final AccessTracker access;
+  private final AccessTimeTracker access;
 
   /**
    * @param fetchTimeout how long to wait for bytes if the caller sent no deadline
@@ -54,7 +55,7 @@ public final class AssetReads {
       AssetFiles files,
       Duration fetchTimeout,
       Executor waiting,
-      AccessTracker access) {
+      AccessTimeTracker access) {
     this.registry = registry;
     this.files = files;
     this.fetchTimeout = fetchTimeout;
@@ -63,7 +64,7 @@ public final class AssetReads {
   }
 
   public CompletableFuture<GetAssetResponse> get(CallScope scope, GetAssetRequest request) {
-    String id = Fields.idOrChannel("id", request.getId());
+    String id = FieldChecks.idOrChannel("id", request.getId());
     Context call = Context.current();
     return registry
         .read(
@@ -91,7 +92,7 @@ public final class AssetReads {
   }
 
   private static long movedAt(RegistryView view, String reference) {
-    return Fields.isChannel(reference)
+    return FieldChecks.isChannel(reference)
         ? view.channels()
             .find(reference)
             .map(channel -> channel.getCurrent().getMovedAt())
@@ -102,7 +103,7 @@ public final class AssetReads {
   private void requireBytes(Asset asset) {
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       throw ApiErrors.failedPrecondition(
-          "id: " + AssetStates.notAvailable(asset.getId(), asset.getStatus()));
+          "id: " + AssetStatusMessages.notAvailable(asset.getId(), asset.getStatus()));
     }
     try {
       if (!files.isHere(asset) && files.reader(asset).stat(asset.getLocation()).isEmpty()) {
@@ -179,7 +180,7 @@ public final class AssetReads {
 
   /** Returns an id as it is, and for a channel the id of its target. */
   public static String resolved(RegistryView view, String field, String reference) {
-    Optional<String> vm = Fields.vmOf(reference);
+    Optional<String> vm = FieldChecks.vmOf(reference);
     if (vm.isPresent()) {
       return view.snapshots()
           .newest(vm.get())
@@ -203,7 +204,7 @@ public final class AssetReads {
   }
 
   public CompletableFuture<ListAssetsResponse> list(CallScope scope, ListAssetsRequest request) {
-    AssetQuery query = AssetRequests.list(request);
+    AssetQuery query = AssetRequestChecks.list(request);
     return page(scope, query)
         .thenApply(
             page ->
@@ -217,18 +218,18 @@ public final class AssetReads {
     Deadline deadline = registry.deadline();
     return registry
         .read(scope, deadline, view -> view.list(query))
-        .thenApply(AssetReads::cutToMessageSize);
+        .thenApply(AssetReads::truncateToMessageSize);
   }
 
   /**
    * Shortens a page so that it fits into a message. The next page continues after its last asset.
    */
-  static AssetPage cutToMessageSize(AssetPage page) {
+  static AssetPage truncateToMessageSize(AssetPage page) {
     List<Asset> kept = new ArrayList<>();
     long bytes = 0;
     for (Asset asset : page.assets()) {
       bytes += asset.getSerializedSize();
-      if (bytes > Pages.MAX_BYTES && !kept.isEmpty()) {
+      if (bytes > PageLimits.MAX_BYTES && !kept.isEmpty()) {
         Asset last = kept.get(kept.size() - 1);
         return new AssetPage(kept, new AssetCursor(last.getCreatedAt(), last.getId()));
       }

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.asset;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
 import dev.assetmanagerd.label.v1.ChangeLabelsResponse;
@@ -39,11 +39,11 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
 
   @Override
   public void getLabels(GetLabelsRequest request, StreamObserver<GetLabelsResponse> response) {
-    Answers.answer(request, response, this::get);
+    UnaryResponses.answer(request, response, this::get);
   }
 
   private CompletableFuture<GetLabelsResponse> get(CallScope scope, GetLabelsRequest request) {
-    String id = Fields.id("asset_id", request.getAssetId());
+    String id = FieldChecks.id("asset_id", request.getAssetId());
     return registry.read(
         scope,
         registry.deadline(),
@@ -57,7 +57,7 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
   @Override
   public void changeLabels(
       ChangeLabelsRequest request, StreamObserver<ChangeLabelsResponse> response) {
-    Answers.answerBlocking(response, () -> change(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> change(CallScope.current(), request));
   }
 
   private ChangeLabelsResponse change(CallScope scope, ChangeLabelsRequest request) {
@@ -114,15 +114,16 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
   private static Edit edit(String field, Edit edit) {
     Edit.Builder valid =
         Edit.newBuilder()
-            .setAssetId(Fields.id(field + "asset_id", edit.getAssetId()))
-            .putAllSet(Fields.labels(field + "set", edit.getSetMap()))
+            .setAssetId(FieldChecks.id(field + "asset_id", edit.getAssetId()))
+            .putAllSet(FieldChecks.labels(field + "set", edit.getSetMap()))
             .putAllExpectedLabels(
-                Fields.labels(field + "expected_labels", edit.getExpectedLabelsMap()));
+                FieldChecks.labels(field + "expected_labels", edit.getExpectedLabelsMap()));
     for (String key : edit.getRemoveList()) {
       if (edit.containsSet(key)) {
         throw ApiErrors.invalid(field + "remove", key, "is also set");
       }
-      valid.addRemove(Fields.requiredText(field + "remove", key, Fields.MAX_LABEL_KEY_CHARS));
+      valid.addRemove(
+          FieldChecks.requiredText(field + "remove", key, FieldChecks.MAX_LABEL_KEY_CHARS));
     }
     if (edit.hasExpectedRevision()) {
       valid.setExpectedRevision(edit.getExpectedRevision());

@@ -4,15 +4,15 @@ import com.google.common.base.Splitter;
 import com.google.common.primitives.Longs;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.registry.table.AssetSearch;
-import dev.assetmanagerd.registry.table.AssetSearch.Position;
-import dev.assetmanagerd.registry.table.SearchFilter;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.registry.table.search.AssetSearch;
+import dev.assetmanagerd.registry.table.search.AssetSearch.Position;
+import dev.assetmanagerd.registry.table.search.SearchFilter;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsResponse;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
@@ -37,7 +37,7 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
 
   @Override
   public void findAssets(FindAssetsRequest request, StreamObserver<FindAssetsResponse> response) {
-    Answers.answerOn(threads, "text", response, () -> find(request));
+    UnaryResponses.answerOn(threads, "text", response, () -> find(request));
   }
 
   private FindAssetsResponse find(FindAssetsRequest request) {
@@ -45,8 +45,8 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
     FindAssetsRequest filters =
         request.toBuilder().clearPageSize().clearPageToken().clearOffset().build();
     Position last = position(request.getPageToken(), filters);
-    int size = Pages.size(request.getPageSize());
-    Answers.checkAwaited();
+    int size = PageLimits.size(request.getPageSize());
+    UnaryResponses.checkAwaited();
     FindAssetsResponse.Builder response =
         registry.readLinearizableAndWait(
             registry.deadline(),
@@ -57,7 +57,7 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
     for (Asset asset : found) {
       bytes += asset.getSerializedSize();
       int count = response.getAssetsCount();
-      if (count == size || (bytes > Pages.MAX_BYTES && count > 0)) {
+      if (count == size || (bytes > PageLimits.MAX_BYTES && count > 0)) {
         Position end = Position.of(found.get(count - 1), request.getSort());
         String cursor = end.createdAt() + " " + end.id() + " " + end.value();
         return response.setNextPageToken(PageToken.encode(cursor, filters)).build();
@@ -81,21 +81,21 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
   }
 
   private static void check(FindAssetsRequest request) {
-    String text = Fields.text("text", request.getText(), Fields.MAX_NAME_CHARS);
+    String text = FieldChecks.text("text", request.getText(), FieldChecks.MAX_NAME_CHARS);
     if (SearchFilter.words(text).size() > WORDS_MAX) {
       throw ApiErrors.invalid("text", text, "must have at most " + WORDS_MAX + " words");
     }
-    Fields.text("name", request.getName(), Fields.MAX_NAME_CHARS);
-    Fields.text("name_from", request.getNameFrom(), Fields.MAX_NAME_CHARS + 1);
-    Fields.optionalId("id_prefix", request.getIdPrefix());
-    Fields.anyType("type", request.getTypeValue());
-    Fields.anyStatus("status", request.getStatusValue());
-    Fields.labels("label_selector", request.getLabelSelectorMap());
+    FieldChecks.text("name", request.getName(), FieldChecks.MAX_NAME_CHARS);
+    FieldChecks.text("name_from", request.getNameFrom(), FieldChecks.MAX_NAME_CHARS + 1);
+    FieldChecks.optionalId("id_prefix", request.getIdPrefix());
+    FieldChecks.anyType("type", request.getTypeValue());
+    FieldChecks.anyStatus("status", request.getStatusValue());
+    FieldChecks.labels("label_selector", request.getLabelSelectorMap());
     if (request.getIdsCount() > IDS_MAX) {
       throw ApiErrors.invalid(
           "ids", "has %d ids; at most %d are allowed".formatted(request.getIdsCount(), IDS_MAX));
     }
-    request.getIdsList().forEach(id -> Fields.id("ids", id));
+    request.getIdsList().forEach(id -> FieldChecks.id("ids", id));
     if (request.getSort() == FindAssetsRequest.Sort.UNRECOGNIZED) {
       throw ApiErrors.invalid("sort", "is " + request.getSortValue() + "; must be from 0 to 4");
     }

@@ -2,11 +2,11 @@ package dev.assetmanagerd.asset;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.AddSignature;
 import dev.assetmanagerd.log.v1.Command;
@@ -37,22 +37,22 @@ import java.util.concurrent.CompletableFuture;
 public final class SignatureService implements SignatureServiceGrpc.AsyncService {
   private final RegistryAccess registry;
   private final SignatureCheck check;
-  private final SignatureSlots slots;
+  private final SignatureSelection slots;
 
   public SignatureService(RegistryAccess registry, SignatureCheck check) {
     this.registry = registry;
     this.check = check;
-    this.slots = new SignatureSlots(registry, check);
+    this.slots = new SignatureSelection(registry, check);
   }
 
   @Override
   public void addSignature(
       AddSignatureRequest request, StreamObserver<AddSignatureResponse> response) {
-    Answers.answerBlocking(response, () -> add(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> add(CallScope.current(), request));
   }
 
   private AddSignatureResponse add(CallScope scope, AddSignatureRequest request) {
-    String id = Fields.id("asset_id", request.getAssetId());
+    String id = FieldChecks.id("asset_id", request.getAssetId());
     ByteString signature = SignatureCheck.wellFormed(request.getSignature());
     Deadline deadline = registry.deadline();
     Command.Builder command =
@@ -68,11 +68,11 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   @Override
   public void removeSignatures(
       RemoveSignaturesRequest request, StreamObserver<RemoveSignaturesResponse> response) {
-    Answers.answerBlocking(response, () -> remove(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> remove(CallScope.current(), request));
   }
 
   private RemoveSignaturesResponse remove(CallScope scope, RemoveSignaturesRequest request) {
-    String id = Fields.id("asset_id", request.getAssetId());
+    String id = FieldChecks.id("asset_id", request.getAssetId());
     int count = request.getSignatureIdsCount();
     if (count == 0 || count > AssetLimits.MAX_SIGNATURES) {
       throw ApiErrors.invalid(
@@ -137,12 +137,12 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
   @Override
   public void getSignatures(
       GetSignaturesRequest request, StreamObserver<GetSignaturesResponse> response) {
-    Answers.answer(request, response, this::get);
+    UnaryResponses.answer(request, response, this::get);
   }
 
   private CompletableFuture<GetSignaturesResponse> get(
       CallScope scope, GetSignaturesRequest request) {
-    String id = Fields.idOrChannel("asset_id", request.getAssetId());
+    String id = FieldChecks.idOrChannel("asset_id", request.getAssetId());
     return registry.read(
         scope, registry.deadline(), view -> verdict(view, id, request.getWithDetails()));
   }

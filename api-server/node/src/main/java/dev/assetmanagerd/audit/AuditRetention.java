@@ -1,9 +1,9 @@
 package dev.assetmanagerd.audit;
 
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJob;
-import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
@@ -34,7 +34,7 @@ public final class AuditRetention implements LeaderJob {
 
   /** Starts the job with the configured retention. */
   public static void start(NodeContext node, AuditPolicy wanted) {
-    node.leaderJob("audit-retention", Schedule.every(PAUSE))
+    node.leaderJob("audit-retention", JobSchedule.every(PAUSE))
         .interruptAtClose()
         .start(new AuditRetention(node.registry(), wanted));
   }

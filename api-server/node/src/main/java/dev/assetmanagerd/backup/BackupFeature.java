@@ -4,8 +4,8 @@ import com.google.common.collect.Comparators;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.leader.Schedule;
-import dev.assetmanagerd.recovery.AwaitedRestore;
+import dev.assetmanagerd.leader.JobSchedule;
+import dev.assetmanagerd.recovery.LostClusterDetector;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.storage.blob.BlobStore;
@@ -39,34 +39,37 @@ public final class BackupFeature {
    */
   public static void start(
       NodeContext node,
-      BackupOptions options,
-      Optional<BackupPlace> place,
-      Optional<Supplier<BackupPlace>> inStore,
+      BackupSettings options,
+      Optional<BackupDestination> place,
+      Optional<Supplier<BackupDestination>> inStore,
       Function<Path, LogPosition> copier,
       BlobStore blobs,
       StoreOwnership ownership,
       BooleanSupplier inDoubt,
-      AwaitedRestore restore)
+      LostClusterDetector restore)
       throws IOException {
     place.ifPresent(node::closeAtStop);
-    BackupWork.clear(options.work());
+    BackupWorkDirectory.clear(options.work());
     Meters meters = node.meters();
-    BackupRegistry registry = new BackupRegistry(node.registry(), options.lineage());
+    BackupCatalog registry = new BackupCatalog(node.registry(), options.lineage());
     BackupMaker maker =
         new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
     BackupRetention retention =
         new BackupRetention(options.keep(), place, registry, maker, inDoubt, meters);
-    Optional<StoreBackups> defaults =
-        inStore.map(places -> new StoreBackups(node, ownership, blobs, places, maker));
-    defaults.ifPresent(StoreBackups::start);
+    Optional<BackupsInBlobStore> defaults =
+        inStore.map(places -> new BackupsInBlobStore(node, ownership, blobs, places, maker));
+    defaults.ifPresent(BackupsInBlobStore::start);
     meters.gauge(
         "assetmanager_backup_last_success_timestamp_seconds",
         "When the cluster's last verified backup was completed; 0 before the first",
-        () -> defaults.map(StoreBackups::upToDateSeconds).orElseGet(retention::lastSuccessSeconds));
+        () ->
+            defaults
+                .map(BackupsInBlobStore::upToDateSeconds)
+                .orElseGet(retention::lastSuccessSeconds));
     meters.gauge(
         "assetmanager_backup_place_hanging",
         "Calls into the backup directory that exceed their time limit",
-        () -> place.map(BackupPlace::hanging).orElse(0));
+        () -> place.map(BackupDestination::hanging).orElse(0));
 
     ExecutorService calls = node.threads(Threads.unqueued("backup-call-%d", MAX_CALLS));
     node.closeAtStop(calls::shutdownNow);
@@ -75,7 +78,7 @@ public final class BackupFeature {
             new BackupService(
                 options, place, registry, maker, node.leader(), retention, blobs, calls)));
 
-    Schedule checks = Schedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
+    JobSchedule checks = JobSchedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
     if (place.isPresent() && !options.interval().isZero()) {
       var scheduled =
           new ScheduledBackups(

@@ -4,14 +4,14 @@ import com.google.common.util.concurrent.AtomicDouble;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.Ulids;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.storage.blob.Hashing;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -52,8 +52,8 @@ final class BackupMaker {
   private static final String COPY = "copy";
   private static final Duration COPY_PAUSE = Duration.ofMillis(100);
 
-  private final BackupOptions options;
-  private final BackupRegistry registry;
+  private final BackupSettings options;
+  private final BackupCatalog registry;
   private final Function<Path, LogPosition> copier;
   private final LongConsumer durations;
   private final Counter failures;
@@ -68,8 +68,8 @@ final class BackupMaker {
    * @param copier writes a consistent copy of this node's registry
    */
   BackupMaker(
-      BackupOptions options,
-      BackupRegistry registry,
+      BackupSettings options,
+      BackupCatalog registry,
       Function<Path, LogPosition> copier,
       Meters meters,
       Clock clock,
@@ -99,7 +99,7 @@ final class BackupMaker {
   /** Receives the bytes of a backup. */
   @FunctionalInterface
   interface Receiver {
-    void receive(Backup begun, BackupCopy copy) throws IOException;
+    void receive(Backup begun, StagedBackup copy) throws IOException;
   }
 
   /** Returns whether this node is making a backup in the cluster's place. */
@@ -122,7 +122,7 @@ final class BackupMaker {
    * @throws StatusRuntimeException if the backup could not be made or verified; the cluster has
    *     dropped it then
    */
-  Backup makeIn(BackupPlace place, long term) {
+  Backup makeIn(BackupDestination place, long term) {
     return measured(() -> makeAndVerify(place, term));
   }
 
@@ -132,16 +132,16 @@ final class BackupMaker {
    *
    * @param naming returns the file's name for the copy of the registry
    */
-  void makeUnlisted(BackupPlace place, Function<RegistryView, String> naming) {
+  void makeUnlisted(BackupDestination place, Function<RegistryView, String> naming) {
     var unused = measured(() -> writeUnlisted(place, naming));
   }
 
-  private Backup writeUnlisted(BackupPlace place, Function<RegistryView, String> naming)
+  private Backup writeUnlisted(BackupDestination place, Function<RegistryView, String> naming)
       throws IOException {
     Backup.Builder backup =
         Backup.newBuilder().setId(new Ulids(new SecureRandom()).next(clock.millis()));
-    try (BackupWork work = BackupWork.in(options.work())) {
-      BackupCopy copy = copy(backup.build(), work.part(COPY));
+    try (BackupWorkDirectory work = BackupWorkDirectory.in(options.work())) {
+      StagedBackup copy = copy(backup.build(), work.part(COPY));
       backup.setLocation(place.location(copy.inspect(naming)));
       try {
         CompleteBackup made = writeAndVerify(place, backup.build(), copy, work);
@@ -186,7 +186,7 @@ final class BackupMaker {
             handing,
             () -> {
               Backup begun = registry.begin("", keep, OptionalLong.empty());
-              try (BackupWork work = BackupWork.in(options.work())) {
+              try (BackupWorkDirectory work = BackupWorkDirectory.in(options.work())) {
                 receiver.receive(begun, copy(begun, work.part(COPY)));
               } catch (IOException | RuntimeException e) {
                 boolean unusedToo = givenUp(begun, e);
@@ -197,8 +197,8 @@ final class BackupMaker {
   }
 
   /** Reads a backup from its place as a restore would, and compares it with its record. */
-  UnpackedBackup verify(BackupPlace place, Backup backup, Path work) throws IOException {
-    MessageDigest digest = Digests.newSha256();
+  UnpackedBackup verify(BackupDestination place, Backup backup, Path work) throws IOException {
+    MessageDigest digest = StreamDigester.newSha256();
     UnpackedBackup unpacked;
     try (InputStream in = place.open(backup.getLocation());
         DigestInputStream digested = new DigestInputStream(in, digest)) {
@@ -248,12 +248,12 @@ final class BackupMaker {
     }
   }
 
-  private Backup makeAndVerify(BackupPlace place, long term) throws IOException {
+  private Backup makeAndVerify(BackupDestination place, long term) throws IOException {
     place.check();
     Backup begun =
         registry.begin(
             place.location(options.fileName("{id}")), Duration.ZERO, OptionalLong.of(term));
-    try (BackupWork work = BackupWork.in(options.work())) {
+    try (BackupWorkDirectory work = BackupWorkDirectory.in(options.work())) {
       return registry.complete(writeAndVerify(place, begun, copy(begun, work.part(COPY)), work));
     } catch (IOException | RuntimeException e) {
       if (givenUp(begun, e)) {
@@ -264,9 +264,10 @@ final class BackupMaker {
   }
 
   private CompleteBackup writeAndVerify(
-      BackupPlace place, Backup begun, BackupCopy copy, BackupWork work) throws IOException {
+      BackupDestination place, Backup begun, StagedBackup copy, BackupWorkDirectory work)
+      throws IOException {
     Path file = work.directory().resolve(options.fileName(begun.getId()));
-    BackupCopy.Written written;
+    StagedBackup.Written written;
     try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file), 256 << 10)) {
       written = copy.write(out);
     }
@@ -292,7 +293,8 @@ final class BackupMaker {
         .build();
   }
 
-  private static void keep(BackupPlace place, Path file, Backup begun, BackupCopy.Written written)
+  private static void keep(
+      BackupDestination place, Path file, Backup begun, StagedBackup.Written written)
       throws IOException {
     try {
       place.put(
@@ -307,8 +309,8 @@ final class BackupMaker {
     }
   }
 
-  private BackupCopy copy(Backup begun, Path directory) throws IOException {
-    return BackupCopy.take(
+  private StagedBackup copy(Backup begun, Path directory) throws IOException {
+    return StagedBackup.take(
         begun.getId(), options.origin(), this::copyWithRetries, clock.instant(), directory);
   }
 
@@ -349,7 +351,7 @@ final class BackupMaker {
     }
   }
 
-  private void deleteFile(BackupPlace place, Backup begun, Exception reason) {
+  private void deleteFile(BackupDestination place, Backup begun, Exception reason) {
     try {
       place.delete(begun.getLocation());
       registry.forget(begun.getId(), true);

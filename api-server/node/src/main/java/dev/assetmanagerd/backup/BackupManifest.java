@@ -71,8 +71,8 @@ public record BackupManifest(
     json.addProperty("leases", counts.leases());
     json.addProperty("sessions", counts.sessions());
     json.addProperty("blobs", blobCount);
-    json.add(BackupEntries.REGISTRY, json(registry));
-    json.add(BackupEntries.BLOBS, json(blobs));
+    json.add(BackupArchiveEntries.REGISTRY, json(registry));
+    json.add(BackupArchiveEntries.BLOBS, json(blobs));
     return (BackupJson.PRETTY.toJson(json) + "\n").getBytes(StandardCharsets.UTF_8);
   }
 
@@ -104,8 +104,8 @@ public record BackupManifest(
           digest(json, "state_hash"),
           new RegistryCounts(
               number(json, "assets"), number(json, "leases"), number(json, "sessions")),
-          part(json, BackupEntries.REGISTRY),
-          part(json, BackupEntries.BLOBS),
+          part(json, BackupArchiveEntries.REGISTRY),
+          part(json, BackupArchiveEntries.BLOBS),
           number(json, "blobs"));
     } catch (JsonParseException
         | IllegalStateException
@@ -114,7 +114,10 @@ public record BackupManifest(
         | NumberFormatException
         | DateTimeException e) {
       throw new BadBackupException(
-          "the backup is damaged: " + BackupEntries.MANIFEST + " cannot be read: " + e.getMessage(),
+          "the backup is damaged: "
+              + BackupArchiveEntries.MANIFEST
+              + " cannot be read: "
+              + e.getMessage(),
           e);
     }
   }
@@ -144,7 +147,7 @@ public record BackupManifest(
     if (size < 0) {
       throw new BadBackupException(
           "the backup is damaged: %s says that %s has %d bytes"
-              .formatted(BackupEntries.MANIFEST, name, size));
+              .formatted(BackupArchiveEntries.MANIFEST, name, size));
     }
     return new Part(size, digest(part, "sha256"));
   }
@@ -154,7 +157,7 @@ public record BackupManifest(
     if (!SHA256.matcher(text).matches()) {
       throw new BadBackupException(
           "the backup is damaged: %s: %s \"%s\" is not a SHA-256 in lower-case hex"
-              .formatted(BackupEntries.MANIFEST, field, text));
+              .formatted(BackupArchiveEntries.MANIFEST, field, text));
     }
     return text;
   }
@@ -177,6 +180,7 @@ public record BackupManifest(
 
   private static BadBackupException missing(String field) {
     return new BadBackupException(
-        "the backup is damaged: %s has no field %s".formatted(BackupEntries.MANIFEST, field));
+        "the backup is damaged: %s has no field %s"
+            .formatted(BackupArchiveEntries.MANIFEST, field));
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.storage.blob.Hashing;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;
@@ -32,7 +32,7 @@ public final class BackupReader {
 
   private final Source source;
   private final Path work;
-  private String reading = BackupEntries.MANIFEST;
+  private String reading = BackupArchiveEntries.MANIFEST;
 
   private BackupReader(Source source, Path work) {
     this.source = source;
@@ -60,12 +60,12 @@ public final class BackupReader {
     try (GzipCompressorInputStream gzip = opened(bytes);
         TarArchiveInputStream tar =
             new TarArchiveInputStream(gzip, StandardCharsets.UTF_8.name())) {
-      byte[] manifestBytes = small(tar, BackupEntries.MANIFEST);
+      byte[] manifestBytes = small(tar, BackupArchiveEntries.MANIFEST);
       BackupManifest manifest = BackupManifest.parse(manifestBytes);
-      Path registry = unpack(tar, BackupEntries.REGISTRY, manifest.registry());
-      Path blobs = unpack(tar, BackupEntries.BLOBS, manifest.blobs());
-      byte[] sums = small(tar, BackupEntries.SUMS);
-      String manifestSha256 = BackupCopy.sha256(manifestBytes);
+      Path registry = unpack(tar, BackupArchiveEntries.REGISTRY, manifest.registry());
+      Path blobs = unpack(tar, BackupArchiveEntries.BLOBS, manifest.blobs());
+      byte[] sums = small(tar, BackupArchiveEntries.SUMS);
+      String manifestSha256 = StagedBackup.sha256(manifestBytes);
       requireSums(sums, manifestSha256, manifest);
       requireEnd(tar, gzip, bytes);
       return new UnpackedBackup(manifest, manifestSha256, registry, blobs);
@@ -112,7 +112,7 @@ public final class BackupReader {
   }
 
   private TarArchiveEntry next(TarArchiveInputStream tar, String name) throws IOException {
-    boolean first = name.equals(BackupEntries.MANIFEST);
+    boolean first = name.equals(BackupArchiveEntries.MANIFEST);
     reading = name;
     TarArchiveEntry entry;
     try {
@@ -141,7 +141,7 @@ public final class BackupReader {
 
   private byte[] small(TarArchiveInputStream tar, String name) throws IOException {
     TarArchiveEntry entry = next(tar, name);
-    if (entry.getSize() > BackupEntries.SMALL_ENTRY_BYTES_MAX) {
+    if (entry.getSize() > BackupArchiveEntries.SMALL_ENTRY_BYTES_MAX) {
       throw new BadBackupException(
           "the backup is damaged: %s has %d bytes".formatted(name, entry.getSize()));
     }
@@ -154,11 +154,12 @@ public final class BackupReader {
     if (entry.getSize() != expected.sizeBytes()) {
       throw new BadBackupException(
           "the backup is damaged: %s has %d bytes, not %d as in %s"
-              .formatted(name, entry.getSize(), expected.sizeBytes(), BackupEntries.MANIFEST));
+              .formatted(
+                  name, entry.getSize(), expected.sizeBytes(), BackupArchiveEntries.MANIFEST));
     }
-    requireRoom(name, expected.sizeBytes());
+    requireSpace(name, expected.sizeBytes());
     Path file = work.resolve(name);
-    MessageDigest digest = Digests.newSha256();
+    MessageDigest digest = StreamDigester.newSha256();
     try (OutputStream out = Files.newOutputStream(file)) {
       byte[] buffer = new byte[BUFFER_BYTES];
       for (int n = tar.read(buffer); n >= 0; n = tar.read(buffer)) {
@@ -170,12 +171,12 @@ public final class BackupReader {
     if (!found.equals(expected.sha256())) {
       throw new BadBackupException(
           "the backup is damaged: %s has the SHA-256 %s, not %s as in %s"
-              .formatted(name, found, expected.sha256(), BackupEntries.MANIFEST));
+              .formatted(name, found, expected.sha256(), BackupArchiveEntries.MANIFEST));
     }
     return file;
   }
 
-  private void requireRoom(String name, long bytes) throws IOException {
+  private void requireSpace(String name, long bytes) throws IOException {
     long usable = Files.getFileStore(work).getUsableSpace();
     if (usable < bytes) {
       throw new FileSystemException(
@@ -188,11 +189,12 @@ public final class BackupReader {
   private static void requireSums(byte[] found, String manifestSha256, BackupManifest manifest)
       throws BadBackupException {
     String expected =
-        BackupEntries.sums(manifestSha256, manifest.registry().sha256(), manifest.blobs().sha256());
+        BackupArchiveEntries.sums(
+            manifestSha256, manifest.registry().sha256(), manifest.blobs().sha256());
     if (!Arrays.equals(found, expected.getBytes(StandardCharsets.UTF_8))) {
       throw new BadBackupException(
           "the backup is damaged: the checksum list %s does not have the digest of %s, which is %s"
-              .formatted(BackupEntries.SUMS, BackupEntries.MANIFEST, manifestSha256));
+              .formatted(BackupArchiveEntries.SUMS, BackupArchiveEntries.MANIFEST, manifestSha256));
     }
   }
 
@@ -203,13 +205,13 @@ public final class BackupReader {
     reading = "its end";
     if (tar.getNextEntry() != null) {
       throw new BadBackupException(
-          "the backup is damaged: it has data after " + BackupEntries.SUMS);
+          "the backup is damaged: it has data after " + BackupArchiveEntries.SUMS);
     }
     byte[] padding = gzip.readNBytes(PADDING_BYTES_MAX);
     for (byte b : padding) {
       if (b != 0) {
         throw new BadBackupException(
-            "the backup is damaged: it has data after " + BackupEntries.SUMS);
+            "the backup is damaged: it has data after " + BackupArchiveEntries.SUMS);
       }
     }
     if (padding.length == PADDING_BYTES_MAX || gzip.read() >= 0 || bytes.read() >= 0) {

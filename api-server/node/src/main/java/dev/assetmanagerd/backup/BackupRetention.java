@@ -33,8 +33,8 @@ final class BackupRetention {
   private static final Logger log = LoggerFactory.getLogger(BackupRetention.class);
 
   private final int keep;
-  private final Optional<BackupPlace> place;
-  private final BackupRegistry registry;
+  private final Optional<BackupDestination> place;
+  private final BackupCatalog registry;
   private final BackupMaker maker;
   private final BooleanSupplier inDoubt;
   private final AtomicDouble filesMissing;
@@ -44,8 +44,8 @@ final class BackupRetention {
 
   BackupRetention(
       int keep,
-      Optional<BackupPlace> place,
-      BackupRegistry registry,
+      Optional<BackupDestination> place,
+      BackupCatalog registry,
       BackupMaker maker,
       BooleanSupplier inDoubt,
       Meters meters) {

@@ -16,8 +16,8 @@ import dev.assetmanagerd.backup.v1.StreamBackupRequest;
 import dev.assetmanagerd.backup.v1.StreamBackupResponse;
 import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.PacedStream;
+import dev.assetmanagerd.call.FlowControlledStream;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.CompleteBackup;
@@ -40,9 +40,9 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private static final int CHUNK_BYTES = 256 << 10;
   private static final Duration KEEP_MAX = Duration.ofDays(3_650);
 
-  private final BackupOptions options;
-  private final Optional<BackupPlace> place;
-  private final BackupRegistry registry;
+  private final BackupSettings options;
+  private final Optional<BackupDestination> place;
+  private final BackupCatalog registry;
   private final BackupMaker maker;
   private final LeaderJobs leader;
   private final BackupRetention retention;
@@ -54,9 +54,9 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
    * @param threads may reject calls
    */
   BackupService(
-      BackupOptions options,
-      Optional<BackupPlace> place,
-      BackupRegistry registry,
+      BackupSettings options,
+      Optional<BackupDestination> place,
+      BackupCatalog registry,
       BackupMaker maker,
       LeaderJobs leader,
       BackupRetention retention,
@@ -88,7 +88,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   public void streamBackup(
       StreamBackupRequest request, StreamObserver<StreamBackupResponse> response) {
     var call = (ServerCallStreamObserver<StreamBackupResponse>) response;
-    var stream = new PacedStream<>(call, IDLE_MAX);
+    var stream = new FlowControlledStream<>(call, IDLE_MAX);
     execute(
         "StreamBackup",
         response,
@@ -98,7 +98,8 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
         });
   }
 
-  private void send(Backup begun, BackupCopy copy, PacedStream<StreamBackupResponse> stream)
+  private void send(
+      Backup begun, StagedBackup copy, FlowControlledStream<StreamBackupResponse> stream)
       throws IOException {
     stream.send(
         StreamBackupResponse.newBuilder()
@@ -107,7 +108,8 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
                     .setBackupId(begun.getId())
                     .setFileName(options.fileName(begun.getId())))
             .build());
-    BackupCopy.Written written = copy.write(new BufferedOutputStream(chunks(stream), CHUNK_BYTES));
+    StagedBackup.Written written =
+        copy.write(new BufferedOutputStream(chunks(stream), CHUNK_BYTES));
     stream.send(
         StreamBackupResponse.newBuilder()
             .setTrailer(
@@ -118,7 +120,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   }
 
   /** Sends the bytes of each write as one message. */
-  private static OutputStream chunks(PacedStream<StreamBackupResponse> stream) {
+  private static OutputStream chunks(FlowControlledStream<StreamBackupResponse> stream) {
     return new OutputStream() {
       @Override
       public void write(int b) {
@@ -195,7 +197,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
       throw ApiErrors.failedPrecondition(
           "backup_id: backup %s is not complete".formatted(backup.getId()));
     }
-    try (BackupWork work = BackupWork.in(options.work())) {
+    try (BackupWorkDirectory work = BackupWorkDirectory.in(options.work())) {
       UnpackedBackup found = maker.verify(requiredPlace(), backup, work.part("restored"));
       VerifyBackupResponse.Builder verified =
           VerifyBackupResponse.newBuilder()
@@ -204,7 +206,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
               .setLeases(found.manifest().counts().leases())
               .setBlobs(found.manifest().blobCount());
       if (request.getCheckBlobs()) {
-        BlobCheck check = BlobCheck.of(found, blobs);
+        BackupBlobCheck check = BackupBlobCheck.of(found, blobs);
         verified
             .setBlobsChecked(check.checked())
             .setBlobsMissing(check.missing())
@@ -247,7 +249,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
         .orElseThrow(() -> ApiErrors.notFound("no backup has the id \"" + id + "\""));
   }
 
-  private BackupPlace requiredPlace() {
+  private BackupDestination requiredPlace() {
     return place.orElseThrow(
         () ->
             ApiErrors.failedPrecondition(
@@ -297,7 +299,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
   private void execute(String method, StreamObserver<?> response, Work work) {
     try {
       threads.execute(
-          BackupRegistry.withOrigin(
+          BackupCatalog.withOrigin(
               "BackupService/" + method,
               () -> {
                 try {

@@ -26,8 +26,8 @@ final class ScheduledBackups implements LeaderJob {
   private static final Duration RETRY_PAUSE = Duration.ofMinutes(10);
 
   private final Duration interval;
-  private final BackupPlace place;
-  private final BackupRegistry registry;
+  private final BackupDestination place;
+  private final BackupCatalog registry;
   private final BackupMaker maker;
   private final BackupRetention retention;
   private final Clock clock;
@@ -42,8 +42,8 @@ final class ScheduledBackups implements LeaderJob {
 
   ScheduledBackups(
       Duration interval,
-      BackupPlace place,
-      BackupRegistry registry,
+      BackupDestination place,
+      BackupCatalog registry,
       BackupMaker maker,
       BackupRetention retention,
       Clock clock,

@@ -14,7 +14,7 @@ import java.nio.file.Path;
  * @param manifest description of the backup
  * @param manifestSha256 digest of the manifest's bytes; different for each backup
  * @param registry the unpacked registry
- * @param blobs the unpacked list of blobs, for {@link BlobList#read}
+ * @param blobs the unpacked list of blobs, for {@link BackupBlobList#read}
  */
 public record UnpackedBackup(
     BackupManifest manifest, String manifestSha256, Path registry, Path blobs) {
@@ -53,7 +53,7 @@ public record UnpackedBackup(
       same("format level", view.formatLevel(), manifest.formatLevel());
       same("counts", view.counts(), manifest.counts());
       same("state hash", view.stateHash(), manifest.stateHash());
-      BlobList.Written list = BlobList.write(view, OutputStream.nullOutputStream());
+      BackupBlobList.Written list = BackupBlobList.write(view, OutputStream.nullOutputStream());
       same("list of blobs", list.part(), manifest.blobs());
       same("number of blobs", list.count(), manifest.blobCount());
     } catch (IOException e) {
@@ -65,7 +65,7 @@ public record UnpackedBackup(
     if (!found.equals(expected)) {
       throw new BadBackupException(
           "the registry in the backup does not match %s: its %s is %s, not %s"
-              .formatted(BackupEntries.MANIFEST, what, found, expected));
+              .formatted(BackupArchiveEntries.MANIFEST, what, found, expected));
     }
   }
 }

@@ -1,11 +1,12 @@
 package dev.assetmanagerd.build;
 
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.settings.BuildSettings;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -35,7 +36,7 @@ final class BuildCoordinator implements LeaderJob {
   private final LongSupplier nanoTime;
 
   /** By key. Used only by the coordinator's thread. */
-  private final Map<String, Work> works = new HashMap<>();
+  private final Map<String, LeaderBuildState> works = new HashMap<>();
 
   /**
    * @param results finds and registers the built assets
@@ -76,14 +77,15 @@ final class BuildCoordinator implements LeaderJob {
             view ->
                 new Snapshot(
                     view.clusterTimeMillis(),
-                    view.builds().unfinished(Builds.MAX_UNFINISHED).stream()
+                    view.builds().unfinished(BuildWaiter.MAX_UNFINISHED).stream()
                         .filter(build -> !LocalBuilds.isLocal(build, settings))
                         .toList()));
     forgetFinished(snapshot.unfinished());
     long atBuilderd = snapshot.unfinished().stream().filter(BuildCoordinator::isAtBuilderd).count();
     for (Build build : snapshot.unfinished()) {
-      Work work =
-          works.computeIfAbsent(build.getKey(), key -> new Work(term, nanoTime.getAsLong()));
+      LeaderBuildState work =
+          works.computeIfAbsent(
+              build.getKey(), key -> new LeaderBuildState(term, nanoTime.getAsLong()));
       if (work.busy) {
         continue;
       }

@@ -8,6 +8,7 @@ import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.function.LongSupplier;
@@ -64,7 +65,7 @@ final class BuildDriver {
    *
    * @param clusterMillis time of the cluster clock
    */
-  void drive(Build build, Work work, long clusterMillis) {
+  void drive(Build build, LeaderBuildState work, long clusterMillis) {
     if (work.entered(build)) {
       enter(build, work);
     }
@@ -88,7 +89,7 @@ final class BuildDriver {
     }
   }
 
-  private void enter(Build build, Work work) {
+  private void enter(Build build, LeaderBuildState work) {
     work.pollFailures = 0;
     work.notFound = 0;
     work.doneSinceNanos = null;
@@ -105,7 +106,7 @@ final class BuildDriver {
     }
   }
 
-  private void begin(Build build, Work work, long clusterMillis) {
+  private void begin(Build build, LeaderBuildState work, long clusterMillis) {
     if (clusterMillis < build.getNotBeforeMillis()) {
       return;
     }
@@ -123,7 +124,7 @@ final class BuildDriver {
         });
   }
 
-  private void ask(Build build, Work work) {
+  private void ask(Build build, LeaderBuildState work) {
     String answered = work.answeredBuildId;
     if (answered != null) {
       started(build, work, answered);
@@ -146,7 +147,7 @@ final class BuildDriver {
         build.getAttempt());
     thread.then(
         work,
-        builderd.create(BuildConfigs.of(build), BuildConfigs.requestKey(build)),
+        builderd.create(BuilderdRequests.of(build), BuilderdRequests.requestKey(build)),
         created -> {
           failPoints.hit(FailPoint.BUILD_AFTER_CREATE);
           work.answeredBuildId = created.getBuildId();
@@ -155,7 +156,7 @@ final class BuildDriver {
         failure -> onCreateFailure(build, work, BuilderdErrors.withoutAnswer(failure)));
   }
 
-  private void started(Build build, Work work, String buildId) {
+  private void started(Build build, LeaderBuildState work, String buildId) {
     pause(work, FAIL_PAUSE);
     thread.then(
         work,
@@ -163,7 +164,7 @@ final class BuildDriver {
         advanced -> failPoints.hit(FailPoint.BUILD_AFTER_STARTED));
   }
 
-  private void onCreateFailure(Build build, Work work, BuilderdException failure) {
+  private void onCreateFailure(Build build, LeaderBuildState work, BuilderdException failure) {
     String why = String.valueOf(failure.getMessage());
     work.lastProblem = why;
     log.warn(
@@ -180,7 +181,7 @@ final class BuildDriver {
     // or the request is repeated.
   }
 
-  private void poll(Build build, Work work) {
+  private void poll(Build build, LeaderBuildState work) {
     pause(work, settings.pollInterval());
     thread.then(
         work,
@@ -193,7 +194,7 @@ final class BuildDriver {
         failure -> onPollFailure(build, work, BuilderdErrors.withoutAnswer(failure)));
   }
 
-  private void onProgress(Build build, Work work, BuildJob job) {
+  private void onProgress(Build build, LeaderBuildState work, BuildJob job) {
     switch (job.getState()) {
       case BUILD_STATE_COMPLETED -> complete(build, work, job);
       case BUILD_STATE_FAILED -> {
@@ -205,7 +206,7 @@ final class BuildDriver {
     }
   }
 
-  private void complete(Build build, Work work, BuildJob job) {
+  private void complete(Build build, LeaderBuildState work, BuildJob job) {
     Long since = work.doneSinceNanos;
     if (since == null) {
       since = nanoTime.getAsLong();
@@ -243,7 +244,7 @@ final class BuildDriver {
     log.info("build {} of {} is complete", build.getBuildId(), build.getImage());
   }
 
-  private void progress(Build build, Work work, BuildJob job) {
+  private void progress(Build build, LeaderBuildState work, BuildJob job) {
     int percent = Math.max(0, Math.min(100, job.getProgressPercent()));
     String step = BuilderdErrors.clean(job.getCurrentStep());
     boolean noticeable =
@@ -255,7 +256,7 @@ final class BuildDriver {
     }
   }
 
-  private void onPollFailure(Build build, Work work, BuilderdException failure) {
+  private void onPollFailure(Build build, LeaderBuildState work, BuilderdException failure) {
     String why = String.valueOf(failure.getMessage());
     work.lastProblem = why;
     if (failure.code() == Status.Code.NOT_FOUND) {
@@ -277,7 +278,7 @@ final class BuildDriver {
     pause(work, new Backoff(settings.pollInterval(), LONGEST_POLL_PAUSE).pause(work.pollFailures));
   }
 
-  private void retry(Build build, Work work, String why) {
+  private void retry(Build build, LeaderBuildState work, String why) {
     if (work.retries >= settings.maxRetries()) {
       fail(build, work, why);
       return;
@@ -286,7 +287,7 @@ final class BuildDriver {
     thread.then(work, proposals.retry(build, before, why, work.term), advanced -> {});
   }
 
-  private void fail(Build build, Work work, String why) {
+  private void fail(Build build, LeaderBuildState work, String why) {
     log.warn("the build of {} ({}) failed: {}", build.getImage(), build.getKey(), why);
     work.failingSinceNanos = nanoTime.getAsLong();
     thread.then(
@@ -295,12 +296,12 @@ final class BuildDriver {
         (BuildAdvanced advanced) -> {});
   }
 
-  private static String because(Work work, Build build) {
+  private static String because(LeaderBuildState work, Build build) {
     String problem = work.lastProblem.isEmpty() ? build.getError() : work.lastProblem;
     return problem.isEmpty() ? "" : "; last: " + problem;
   }
 
-  private void pause(Work work, Duration duration) {
+  private void pause(LeaderBuildState work, Duration duration) {
     work.pausedUntilNanos = nanoTime.getAsLong() + duration.toNanos();
   }
 }

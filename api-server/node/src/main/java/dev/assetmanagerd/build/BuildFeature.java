@@ -4,8 +4,9 @@ import com.linecorp.armeria.client.ClientFactory;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.JobRunner;
-import dev.assetmanagerd.leader.Schedule;
-import dev.assetmanagerd.telemetry.BuildTraces;
+import dev.assetmanagerd.leader.JobSchedule;
+import dev.assetmanagerd.settings.BuildSettings;
+import dev.assetmanagerd.telemetry.raft.BuildTraces;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -27,7 +28,7 @@ public final class BuildFeature {
    * @param traces traces of the requests that wanted the builds
    * @return where calls wait for builds. Close it before the server waits for its calls to end
    */
-  public static Builds start(
+  public static BuildWaiter start(
       NodeContext node,
       BuildSettings settings,
       ArtifactRegistrar registrar,
@@ -38,7 +39,7 @@ public final class BuildFeature {
         node.threads(
             Threads.pool(
                 "build-registrar", 1, new LinkedBlockingQueue<>(BuildCoordinator.MAX_AT_BUILDERD)));
-    JobRunner runner = node.leaderJob("build-coordinator", Schedule.every(COORDINATOR_INTERVAL));
+    JobRunner runner = node.leaderJob("build-coordinator", JobSchedule.every(COORDINATOR_INTERVAL));
     runner.start(
         new BuildCoordinator(
             node,
@@ -49,6 +50,6 @@ public final class BuildFeature {
             System::nanoTime));
     ScheduledExecutorService waiters = node.threads(Threads.timer("build-waiters"));
     return node.closeAtStop(
-        new Builds(settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime));
+        new BuildWaiter(settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime));
   }
 }

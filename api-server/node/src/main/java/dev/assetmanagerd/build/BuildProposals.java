@@ -4,12 +4,13 @@ import com.google.common.collect.Comparators;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.settings.BuildSettings;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 

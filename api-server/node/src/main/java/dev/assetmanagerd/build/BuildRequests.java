@@ -4,8 +4,8 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildOptions;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AssetQuery;
@@ -77,7 +77,7 @@ public final class BuildRequests {
                 "contradicts label_selector, which has " + ApiErrors.quoted(asked));
           }
         });
-    return Fields.labels("build_options.build_labels with label_selector", labels);
+    return FieldChecks.labels("build_options.build_labels with label_selector", labels);
   }
 
   /** Returns the status that clients see. */

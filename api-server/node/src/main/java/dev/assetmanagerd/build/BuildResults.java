@@ -5,11 +5,12 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.builderd.v1.BuildJob;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.BuildRows;
+import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -86,7 +87,7 @@ final class BuildResults {
     Asset wanted =
         Asset.newBuilder()
             .setId(build.getSuggestedAssetId())
-            .setName(BuildConfigs.name(build))
+            .setName(BuilderdRequests.name(build))
             .setType(AssetType.ASSET_TYPE_ROOTFS)
             .setLocation(job.getRootfsPath())
             .setSizeBytes(job.getRootfsSizeBytes())

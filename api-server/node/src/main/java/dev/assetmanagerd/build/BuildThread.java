@@ -31,7 +31,7 @@ final class BuildThread {
    * Like the method below, but only logs failures. The step is repeated later, because the build's
    * state in the registry is unchanged.
    */
-  <T> void then(Work work, CompletableFuture<T> future, Consumer<T> next) {
+  <T> void then(LeaderBuildState work, CompletableFuture<T> future, Consumer<T> next) {
     then(
         work,
         future,
@@ -44,7 +44,10 @@ final class BuildThread {
    * build begins.
    */
   <T> void then(
-      Work work, CompletableFuture<T> future, Consumer<T> next, Consumer<Throwable> failed) {
+      LeaderBuildState work,
+      CompletableFuture<T> future,
+      Consumer<T> next,
+      Consumer<Throwable> failed) {
     work.busy = true;
     var unused =
         future.whenComplete(

@@ -21,7 +21,7 @@ import dev.assetmanagerd.builderd.v1.CreateBuildRequest;
 import dev.assetmanagerd.builderd.v1.CreateBuildResponse;
 import dev.assetmanagerd.builderd.v1.GetBuildRequest;
 import dev.assetmanagerd.builderd.v1.GetBuildResponse;
-import dev.assetmanagerd.telemetry.BuildTraces;
+import dev.assetmanagerd.telemetry.raft.BuildTraces;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
@@ -78,7 +78,7 @@ final class BuilderdClient implements Builderd {
   public CompletableFuture<CreateBuildResponse> create(BuildConfig config, String requestKey) {
     CreateBuildRequest request = CreateBuildRequest.newBuilder().setConfig(config).build();
     return traces
-        .of(BuildConfigs.buildKey(requestKey))
+        .of(BuilderdRequests.buildKey(requestKey))
         .aroundConnect(
             SERVICE_PATH.substring(1) + "CreateBuild",
             address,

@@ -3,12 +3,12 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.image.KernelImage;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.model.AssetQuery;
-import dev.assetmanagerd.registry.table.KeptKernels;
+import dev.assetmanagerd.registry.table.ProtectedKernels;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Hashing;
@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class DefaultKernel {
   /** Id of the asset. */
-  public static final String ASSET_ID = KeptKernels.DEFAULT_ID;
+  public static final String ASSET_ID = ProtectedKernels.DEFAULT_ID;
 
   private static final Logger log = LoggerFactory.getLogger(DefaultKernel.class);
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(5);
@@ -55,7 +55,7 @@ public final class DefaultKernel {
    */
   public static void start(
       NodeContext node, BlobReader blobs, ArtifactRegistrar registrar, String location) {
-    node.leaderJob("default-kernel", Schedule.every(RETRY_PAUSE))
+    node.leaderJob("default-kernel", JobSchedule.every(RETRY_PAUSE))
         .interruptAtClose()
         .startUntilDone(new DefaultKernel(node.registry(), blobs, registrar, location)::attempt);
   }

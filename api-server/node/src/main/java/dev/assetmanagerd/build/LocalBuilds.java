@@ -2,14 +2,15 @@ package dev.assetmanagerd.build;
 
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJob;
-import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.registry.table.BuildRows;
+import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.HashMap;
@@ -66,7 +67,7 @@ public final class LocalBuilds implements LeaderJob {
   public static void start(NodeContext node, BuildSettings settings, Maker maker) {
     LocalBuilds builds = new LocalBuilds(node.registry(), settings, maker);
     node.threads(builds.threads);
-    node.leaderJob("local-builds", Schedule.every(INTERVAL)).start(builds);
+    node.leaderJob("local-builds", JobSchedule.every(INTERVAL)).start(builds);
   }
 
   static boolean isLocal(Build build, BuildSettings settings) {
@@ -77,7 +78,7 @@ public final class LocalBuilds implements LeaderJob {
   public void run(long term) {
     long now = registry.readLocal(view -> view.clusterTimeMillis());
     List<Build> builds =
-        registry.readLocal(view -> view.builds().unfinished(Builds.MAX_UNFINISHED)).stream()
+        registry.readLocal(view -> view.builds().unfinished(BuildWaiter.MAX_UNFINISHED)).stream()
             .filter(build -> isLocal(build, settings))
             .toList();
     running.values().removeIf(Future::isDone);
@@ -112,8 +113,8 @@ public final class LocalBuilds implements LeaderJob {
     build = step(proposals.starting(build, term));
     String id =
         BuildRows.isPull(build)
-            ? Builds.pullId(key)
-            : BuildConfigs.name(build) + "-" + build.getAttempt();
+            ? BuildWaiter.pullId(key)
+            : BuilderdRequests.name(build) + "-" + build.getAttempt();
     build = step(proposals.started(build, id, term));
     log.info("fetching {} (build {}, attempt {})", build.getImage(), key, build.getAttempt());
     try {

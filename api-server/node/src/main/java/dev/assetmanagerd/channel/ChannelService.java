@@ -2,12 +2,12 @@ package dev.assetmanagerd.channel;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.asset.AssetContents;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
@@ -22,13 +22,13 @@ import dev.assetmanagerd.channel.v1.MoveChannelResponse;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
 import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
-import dev.assetmanagerd.fleet.Fleet;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeleteChannel;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.RollBackChannel;
-import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
@@ -43,12 +43,15 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   private static final Duration DEFAULT_WARM_TIMEOUT = Duration.ofHours(1);
 
   private final RegistryAccess registry;
-  private final Fleet fleet;
+  private final FleetPrefetcher fleet;
   private final SignatureCheck signatures;
-  private final AssetContents contents;
+  private final AssetContentDetector contents;
 
   public ChannelService(
-      RegistryAccess registry, Fleet fleet, SignatureCheck signatures, AssetContents contents) {
+      RegistryAccess registry,
+      FleetPrefetcher fleet,
+      SignatureCheck signatures,
+      AssetContentDetector contents) {
     this.contents = contents;
     this.registry = registry;
     this.fleet = fleet;
@@ -58,15 +61,15 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   @Override
   public void moveChannel(
       MoveChannelRequest request, StreamObserver<MoveChannelResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response, () -> MoveChannelResponse.newBuilder().setChannel(move(request)).build());
   }
 
   private Channel move(MoveChannelRequest request) {
     MoveChannel.Builder move =
         MoveChannel.newBuilder()
-            .setName(Fields.channel("name", request.getName()))
-            .setAssetId(Fields.idOrChannel("asset_id", request.getAssetId()))
+            .setName(FieldChecks.channel("name", request.getName()))
+            .setAssetId(FieldChecks.idOrChannel("asset_id", request.getAssetId()))
             .setNote(note(request.getNote()));
     if (request.hasExpectedRevision()) {
       move.setExpectedRevision(request.getExpectedRevision());
@@ -87,7 +90,7 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
 
   /** Returns the fields that make a move wait for warm hosts. */
   public static MoveChannel warmMove(MoveChannelRequest.Warm warm) {
-    long seconds = Fields.seconds("warm.timeout_seconds", warm.getTimeoutSeconds());
+    long seconds = FieldChecks.seconds("warm.timeout_seconds", warm.getTimeoutSeconds());
     if (warm.getPercent() < 0 || warm.getPercent() > 100) {
       throw ApiErrors.invalid(
           "warm.percent", "is " + warm.getPercent() + "; must be from 1 to 100");
@@ -118,14 +121,14 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   @Override
   public void rollBackChannel(
       RollBackChannelRequest request, StreamObserver<RollBackChannelResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response, () -> RollBackChannelResponse.newBuilder().setChannel(rollBack(request)).build());
   }
 
   private Channel rollBack(RollBackChannelRequest request) {
     RollBackChannel.Builder back =
         RollBackChannel.newBuilder()
-            .setName(Fields.channel("name", request.getName()))
+            .setName(FieldChecks.channel("name", request.getName()))
             .setToRevision(request.getToRevision())
             .setNote(note(request.getNote()));
     if (request.hasExpectedRevision()) {
@@ -162,7 +165,8 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
                         signatures.requireNoRefusal(
                             field,
                             found,
-                            RegistryAssets.found(view, found).refusalBy(signatures.policy())));
+                            RegistryAssetResolver.found(view, found)
+                                .refusalBy(signatures.policy())));
                 return asset;
               });
     }
@@ -174,18 +178,19 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
 
   private static Note note(Note note) {
     return Note.newBuilder()
-        .setMovedBy(Fields.text("note.moved_by", note.getMovedBy(), Fields.MAX_NAME_CHARS))
-        .setReason(Fields.text("note.reason", note.getReason(), Fields.MAX_NAME_CHARS))
+        .setMovedBy(
+            FieldChecks.text("note.moved_by", note.getMovedBy(), FieldChecks.MAX_NAME_CHARS))
+        .setReason(FieldChecks.text("note.reason", note.getReason(), FieldChecks.MAX_NAME_CHARS))
         .build();
   }
 
   @Override
   public void getChannel(GetChannelRequest request, StreamObserver<GetChannelResponse> response) {
-    Answers.answer(request, response, this::get);
+    UnaryResponses.answer(request, response, this::get);
   }
 
   private CompletableFuture<GetChannelResponse> get(CallScope scope, GetChannelRequest request) {
-    String name = Fields.channel("name", request.getName());
+    String name = FieldChecks.channel("name", request.getName());
     return registry.read(
         scope,
         registry.deadline(),
@@ -205,7 +210,7 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   @Override
   public void listChannels(
       ListChannelsRequest request, StreamObserver<ListChannelsResponse> response) {
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -221,7 +226,7 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
   @Override
   public void deleteChannel(
       DeleteChannelRequest request, StreamObserver<DeleteChannelResponse> response) {
-    Answers.answer(request, response, this::delete);
+    UnaryResponses.answer(request, response, this::delete);
   }
 
   private CompletableFuture<DeleteChannelResponse> delete(
@@ -229,7 +234,7 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
     Command.Builder command =
         Command.newBuilder()
             .setDeleteChannel(
-                DeleteChannel.newBuilder().setName(Fields.channel("name", request.getName())));
+                DeleteChannel.newBuilder().setName(FieldChecks.channel("name", request.getName())));
     return registry
         .propose(scope, scope.keyed(command), registry.deadline())
         .thenApply(outcome -> DeleteChannelResponse.getDefaultInstance());

@@ -4,20 +4,20 @@ import com.google.common.base.Ascii;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.fleet.Fleet;
-import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.LeaderJobs;
-import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EndWarming;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.settings.HostSelector;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -51,7 +51,7 @@ public final class ChannelWarming implements LeaderJob {
   private static final int MAX_ERROR_CHARS = 1024;
 
   private final RegistryAccess registry;
-  private final Fleet fleet;
+  private final FleetPrefetcher fleet;
   private final LeaderJobs leader;
   private final Executor thread;
 
@@ -67,7 +67,7 @@ public final class ChannelWarming implements LeaderJob {
   /** A move that waits, as of one moment. */
   private record Waiting(Channel channel, Asset asset, long clockMillis) {}
 
-  private ChannelWarming(NodeContext node, Fleet fleet, Executor thread) {
+  private ChannelWarming(NodeContext node, FleetPrefetcher fleet, Executor thread) {
     this.registry = node.registry();
     this.leader = node.leader();
     this.fleet = fleet;
@@ -75,9 +75,9 @@ public final class ChannelWarming implements LeaderJob {
   }
 
   /** Starts the job. */
-  public static void start(NodeContext node, Fleet fleet) {
+  public static void start(NodeContext node, FleetPrefetcher fleet) {
     JobRunner runner =
-        node.leaderJob("channel-warming", Schedule.every(INTERVAL)).interruptAtClose();
+        node.leaderJob("channel-warming", JobSchedule.every(INTERVAL)).interruptAtClose();
     runner.start(new ChannelWarming(node, fleet, runner));
   }
 

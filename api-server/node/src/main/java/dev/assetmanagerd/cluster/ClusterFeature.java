@@ -1,21 +1,21 @@
 package dev.assetmanagerd.cluster;
 
-import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.ClusterChangeAudit;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
+import dev.assetmanagerd.cluster.member.LineageMismatchDetector;
 import dev.assetmanagerd.cluster.member.MemberCalls;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
-import dev.assetmanagerd.cluster.member.NewClusterLevel;
-import dev.assetmanagerd.cluster.member.StrayMembers;
+import dev.assetmanagerd.cluster.member.NewClusterFormatUpgrade;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.process.LogLevels;
 import dev.assetmanagerd.raft.ClusterName;
 import dev.assetmanagerd.raft.RaftNode;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 
@@ -37,8 +37,8 @@ public final class ClusterFeature {
       String clusterId,
       RaftNode raft,
       LocalNode local,
-      NodeLinks links,
-      ChannelSecurity security,
+      NodeConnections links,
+      ConnectionSecurity security,
       CachedBlobStreams cachedBlobs,
       LogLevels logLevels,
       Duration checkInterval) {
@@ -49,7 +49,7 @@ public final class ClusterFeature {
     var check =
         new ReplicaCheck(self, raft::members, local, links, io, System::nanoTime, node.meters());
     var transfer = new LeadershipTransfer(self, local, links, io, System::nanoTime);
-    var trail = new ClusterTrail(raft);
+    var trail = new ClusterChangeAudit(raft);
     var members =
         new MemberCalls(
             self,
@@ -63,7 +63,7 @@ public final class ClusterFeature {
             trail,
             io,
             System::nanoTime);
-    var logCalls = new LogCalls(self, logLevels);
+    var logCalls = new LogLevelCalls(self, logLevels);
     node.servePlain(
         new ClusterGrpcService(
                 clusterId,
@@ -78,9 +78,10 @@ public final class ClusterFeature {
             .bindService());
     node.servePlain(new NodeGrpcService(local, cachedBlobs, check).bindService());
 
-    NewClusterLevel.start(node, raft, upgrade);
+    NewClusterFormatUpgrade.start(node, raft, upgrade);
     ClusterName cluster = new ClusterName(clusterId, raft.lineage());
-    new StrayMembers(cluster, self, raft::members, raft.membership()::progress, local, security)
+    new LineageMismatchDetector(
+            cluster, self, raft::members, raft.membership()::progress, local, security)
         .start(node);
     check.schedule(node, checkInterval);
   }

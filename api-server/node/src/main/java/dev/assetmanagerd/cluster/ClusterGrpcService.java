@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cluster;
 
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.ClusterChangeAudit;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
 import dev.assetmanagerd.cluster.member.MemberCalls;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
-import dev.assetmanagerd.cluster.peer.Replies;
+import dev.assetmanagerd.cluster.peer.PeerResponses;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
 import dev.assetmanagerd.cluster.v1.AddMemberResponse;
@@ -51,8 +51,8 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
   private final FormatUpgrade upgrade;
   private final MemberCalls memberCalls;
   private final ReplicaCheck check;
-  private final ClusterTrail trail;
-  private final LogCalls logCalls;
+  private final ClusterChangeAudit trail;
+  private final LogLevelCalls logCalls;
 
   /**
    * @param members all current members, including this node if it is one
@@ -65,8 +65,8 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
       FormatUpgrade upgrade,
       MemberCalls memberCalls,
       ReplicaCheck check,
-      ClusterTrail trail,
-      LogCalls logCalls) {
+      ClusterChangeAudit trail,
+      LogLevelCalls logCalls) {
     this.clusterId = clusterId;
     this.members = members;
     this.statuses = statuses;
@@ -81,7 +81,7 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
   @Override
   public void checkCluster(
       CheckClusterRequest request, StreamObserver<CheckClusterResponse> reply) {
-    Replies.send(check.run(), reply);
+    PeerResponses.send(check.run(), reply);
   }
 
   @Override
@@ -92,8 +92,8 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
   @Override
   public void upgradeCluster(
       UpgradeClusterRequest request, StreamObserver<UpgradeClusterResponse> reply) {
-    Deadline deadline = Replies.deadline();
-    Replies.send(
+    Deadline deadline = PeerResponses.deadline();
+    PeerResponses.send(
         trail.audited(
             ClusterServiceGrpc.getUpgradeClusterMethod(),
             List.of(),
@@ -104,7 +104,8 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
   @Override
   public void getClusterStatus(
       GetClusterStatusRequest request, StreamObserver<GetClusterStatusResponse> reply) {
-    Replies.send(statuses.ask(request.getIncludeStateHash()).thenApply(this::response), reply);
+    PeerResponses.send(
+        statuses.ask(request.getIncludeStateHash()).thenApply(this::response), reply);
   }
 
   @Override
@@ -122,8 +123,8 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
               .asRuntimeException());
       return;
     }
-    Deadline deadline = Replies.deadline();
-    Replies.send(
+    Deadline deadline = PeerResponses.deadline();
+    PeerResponses.send(
         trail.audited(
             ClusterServiceGrpc.getTransferLeadershipMethod(),
             target.isEmpty() ? List.of() : List.of(target),
@@ -133,30 +134,30 @@ public final class ClusterGrpcService extends ClusterServiceGrpc.ClusterServiceI
 
   @Override
   public void listMembers(ListMembersRequest request, StreamObserver<ListMembersResponse> reply) {
-    Replies.send(memberCalls.list(request, Replies.deadline()), reply);
+    PeerResponses.send(memberCalls.list(request, PeerResponses.deadline()), reply);
   }
 
   @Override
   public void addMember(AddMemberRequest request, StreamObserver<AddMemberResponse> reply) {
-    Replies.send(memberCalls.add(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
+    PeerResponses.send(memberCalls.add(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void promoteMember(
       PromoteMemberRequest request, StreamObserver<PromoteMemberResponse> reply) {
-    Replies.send(memberCalls.promote(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
+    PeerResponses.send(memberCalls.promote(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void removeMember(
       RemoveMemberRequest request, StreamObserver<RemoveMemberResponse> reply) {
-    Replies.send(memberCalls.remove(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
+    PeerResponses.send(memberCalls.remove(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   @Override
   public void replaceMember(
       ReplaceMemberRequest request, StreamObserver<ReplaceMemberResponse> reply) {
-    Replies.send(memberCalls.replace(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
+    PeerResponses.send(memberCalls.replace(request, Deadlines.ofCallOr(CHANGE_TIMEOUT)), reply);
   }
 
   private GetClusterStatusResponse response(List<NodeStatus> nodes) {

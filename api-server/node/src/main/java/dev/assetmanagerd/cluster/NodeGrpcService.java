@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cluster;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.Replies;
+import dev.assetmanagerd.cluster.peer.PeerResponses;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
 import dev.assetmanagerd.node.v1.Foundation;
@@ -49,13 +49,14 @@ public final class NodeGrpcService extends NodeServiceGrpc.NodeServiceImplBase {
 
   @Override
   public void getReplicaHash(GetReplicaHashRequest request, StreamObserver<ReplicaHash> reply) {
-    Replies.send(CompletableFuture.completedFuture(node.replicaHash(request.getCheckId())), reply);
+    PeerResponses.send(
+        CompletableFuture.completedFuture(node.replicaHash(request.getCheckId())), reply);
   }
 
   @Override
   public void leaveIfDeviating(
       LeaveIfDeviatingRequest request, StreamObserver<LeaveIfDeviatingResponse> reply) {
-    Replies.send(
+    PeerResponses.send(
         replicaCheck
             .leaveIfDeviating(request.getCheckId())
             .thenApply(done -> LeaveIfDeviatingResponse.getDefaultInstance()),
@@ -70,25 +71,25 @@ public final class NodeGrpcService extends NodeServiceGrpc.NodeServiceImplBase {
 
   @Override
   public void propose(ProposeRequest request, StreamObserver<ProposeResponse> reply) {
-    Replies.send(node.propose(request, Replies.deadline()), reply);
+    PeerResponses.send(node.propose(request, PeerResponses.deadline()), reply);
   }
 
   @Override
   public void readIndex(ReadIndexRequest request, StreamObserver<ReadIndexResponse> reply) {
-    Replies.send(
-        node.readIndex(Replies.deadline())
+    PeerResponses.send(
+        node.readIndex(PeerResponses.deadline())
             .thenApply(index -> ReadIndexResponse.newBuilder().setIndex(index).build()),
         reply);
   }
 
   @Override
   public void getNodeStatus(GetNodeStatusRequest request, StreamObserver<NodeStatus> reply) {
-    Replies.send(node.status(request.getIncludeStateHash()), reply);
+    PeerResponses.send(node.status(request.getIncludeStateHash()), reply);
   }
 
   @Override
   public void getFoundation(GetFoundationRequest request, StreamObserver<Foundation> reply) {
-    Replies.send(node.foundation(), reply);
+    PeerResponses.send(node.foundation(), reply);
   }
 
   @Override
@@ -99,7 +100,7 @@ public final class NodeGrpcService extends NodeServiceGrpc.NodeServiceImplBase {
             new ClusterName(request.getClusterId(), request.getLineage()),
             request.getNodeId(),
             request.getLeaderId());
-    Replies.send(
+    PeerResponses.send(
         stops
             ? CompletableFuture.completedFuture(TellOfMembershipResponse.getDefaultInstance())
             : CompletableFuture.failedFuture(
@@ -113,8 +114,8 @@ public final class NodeGrpcService extends NodeServiceGrpc.NodeServiceImplBase {
   public void handOverLeadership(
       HandOverLeadershipRequest request, StreamObserver<HandOverLeadershipResponse> reply) {
     Optional<String> nodeId = Optional.of(request.getNodeId()).filter(id -> !id.isEmpty());
-    Replies.send(
-        node.handOverLeadership(nodeId, Replies.deadline())
+    PeerResponses.send(
+        node.handOverLeadership(nodeId, PeerResponses.deadline())
             .thenApply(done -> HandOverLeadershipResponse.getDefaultInstance()),
         reply);
   }

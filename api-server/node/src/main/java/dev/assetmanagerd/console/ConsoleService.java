@@ -2,9 +2,9 @@ package dev.assetmanagerd.console;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewRequest;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
@@ -13,9 +13,9 @@ import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.console.v1.SearchAssetsResponse;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.Survey;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.search.ConsoleQueries;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
 import java.util.concurrent.ExecutorService;
@@ -25,7 +25,7 @@ import java.util.function.Function;
 public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, AutoCloseable {
   private final GetOverviewResponse settings;
   private final RegistryAccess registry;
-  private final LastHour lastHour;
+  private final RecentMetricSamples lastHour;
 
   /**
    * Surveys are long reads. They take turns, so that calls of VMs still find a connection to the
@@ -38,7 +38,8 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
    *
    * @param settings the part of the overview that comes from the node's configuration
    */
-  public ConsoleService(GetOverviewResponse settings, RegistryAccess registry, LastHour lastHour) {
+  public ConsoleService(
+      GetOverviewResponse settings, RegistryAccess registry, RecentMetricSamples lastHour) {
     this.settings = settings;
     this.registry = registry;
     this.lastHour = lastHour;
@@ -48,7 +49,7 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
   public void getOverview(
       GetOverviewRequest request, StreamObserver<GetOverviewResponse> response) {
     Caller caller = Caller.current();
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () ->
             (request.getCountVms() ? registry.readLocal(this::withCounts) : settings)
@@ -61,7 +62,7 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
                             .toList())
                     .addAllSamples(lastHour.samples())
                     .setUndeleteSeconds(
-                        registry.readLocal(view -> view.has(Feature.UNDELETE))
+                        registry.readLocal(view -> view.has(FormatFeature.UNDELETE))
                             ? settings.getUndeleteSeconds()
                             : 0)
                     .build());
@@ -75,17 +76,17 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
   @Override
   public void searchAssets(
       SearchAssetsRequest request, StreamObserver<SearchAssetsResponse> response) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         threads,
         "text",
         response,
         () -> {
           SearchAssetsRequest checked =
               request.toBuilder()
-                  .setText(Fields.text("text", request.getText(), Fields.MAX_NAME_CHARS))
-                  .setType(Fields.anyType("type", request.getTypeValue()))
+                  .setText(FieldChecks.text("text", request.getText(), FieldChecks.MAX_NAME_CHARS))
+                  .setType(FieldChecks.anyType("type", request.getTypeValue()))
                   .putAllLabelSelector(
-                      Fields.labels("label_selector", request.getLabelSelectorMap()))
+                      FieldChecks.labels("label_selector", request.getLabelSelectorMap()))
                   .build();
           return read(survey -> survey.search(checked));
         });
@@ -93,13 +94,13 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
 
   @Override
   public void getUsage(GetUsageRequest request, StreamObserver<GetUsageResponse> response) {
-    Answers.answerOn(threads, "usage", response, () -> read(Survey::usage));
+    UnaryResponses.answerOn(threads, "usage", response, () -> read(ConsoleQueries::usage));
   }
 
-  private <T> T read(Function<Survey, T> question) {
-    Answers.checkAwaited();
+  private <T> T read(Function<ConsoleQueries, T> question) {
+    UnaryResponses.checkAwaited();
     return registry.readLinearizableAndWait(
-        registry.deadline(), view -> question.apply(view.survey()));
+        registry.deadline(), view -> question.apply(view.consoleQueries()));
   }
 
   @Override

@@ -7,15 +7,15 @@ import com.google.common.collect.Sets;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.NoteRows;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.storage.blob.SetAsideName;
+import dev.assetmanagerd.storage.blob.QuarantineName;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.ByteArrayInputStream;
@@ -78,8 +78,8 @@ public record ErasureRecords(
    */
   public void deleteQuarantined(Erasure erasure) throws IOException {
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
-    for (String file : store.files().list(SetAsideName.DIRECTORY + "/")) {
-      if (SetAsideName.locationOf(file.substring(file.indexOf('/') + 1))
+    for (String file : store.files().list(QuarantineName.DIRECTORY + "/")) {
+      if (QuarantineName.locationOf(file.substring(file.indexOf('/') + 1))
           .filter(location -> erased.contains(location) || isOfDeletedSave(location))
           .isPresent()) {
         store.files().delete(file);
@@ -104,7 +104,7 @@ public record ErasureRecords(
       deleteQuarantined(part);
       write(part);
     }
-    if (registry.<Boolean>readLocal(view -> view.has(Feature.LASTING_ERASURE))) {
+    if (registry.<Boolean>readLocal(view -> view.has(FormatFeature.LASTING_ERASURE))) {
       for (String file : Sets.difference(stored, known.keySet())) {
         recover(file, known.keySet(), now);
       }
@@ -145,7 +145,7 @@ public record ErasureRecords(
   private Map<String, Erasure> known() {
     registry.awaitLinearizable();
     Map<String, Erasure> known = new TreeMap<>();
-    registry.readLocal(view -> view.erasures().within(NoteRows.TOMBSTONE_MILLIS)).stream()
+    registry.readLocal(view -> view.erasures().within(RecoveryRecordRows.TOMBSTONE_MILLIS)).stream()
         .flatMap(erasure -> parts(erasure).stream())
         .forEach(part -> known.put(fileOf(part), part));
     return known;
@@ -161,7 +161,8 @@ public record ErasureRecords(
     }
     // The file outlives the registry's row if a later VM has the same name.
     long erasedAt = found.get().getErasedAt();
-    if (erasedAt != 0 && now.minusMillis(NoteRows.TOMBSTONE_MILLIS).getEpochSecond() > erasedAt) {
+    if (erasedAt != 0
+        && now.minusMillis(RecoveryRecordRows.TOMBSTONE_MILLIS).getEpochSecond() > erasedAt) {
       return;
     }
     for (Erasure part : parts(found.get().toBuilder().setName(name.group(1)).build())) {
@@ -178,7 +179,7 @@ public record ErasureRecords(
 
   private boolean isRecovering() {
     return registry.readLocal(
-        view -> view.notes().owner().filter(StoreOwner::getRecovering).isPresent());
+        view -> view.recoveryRecords().owner().filter(StoreOwner::getRecovering).isPresent());
   }
 
   /** Has the leader delete these blobs, except those that something needs. */

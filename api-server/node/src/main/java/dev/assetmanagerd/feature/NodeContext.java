@@ -2,12 +2,12 @@ package dev.assetmanagerd.feature;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJobs;
-import dev.assetmanagerd.leader.Schedule;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.ServerServiceDefinition;
@@ -20,7 +20,8 @@ import java.util.function.Consumer;
 
 /**
  * What a feature gets from its node, and where it adds its services, jobs and resources. Features
- * are listed in {@code server/NodeFeatures}. Only the thread that starts the node may add anything.
+ * are listed in {@code server/node/NodeFeatures}. Only the thread that starts the node may add
+ * anything.
  *
  * @param leader knows whether this node leads
  * @param io runs work that may block; never rejects a task while the node runs
@@ -64,7 +65,7 @@ public record NodeContext(
         new ArrayList<>());
   }
 
-  /** Serves a service whose calls have a {@link CallScope}, as {@link Answers} needs. */
+  /** Serves a service whose calls have a {@link CallScope}, as {@link UnaryResponses} needs. */
   public void serve(ServerServiceDefinition service) {
     services.add(service);
   }
@@ -75,7 +76,7 @@ public record NodeContext(
   }
 
   /** Creates the runner of a job for the leader. The caller starts it. */
-  public JobRunner leaderJob(String name, Schedule schedule) {
+  public JobRunner leaderJob(String name, JobSchedule schedule) {
     return closeAtStop(leader.runner(name, schedule));
   }
 

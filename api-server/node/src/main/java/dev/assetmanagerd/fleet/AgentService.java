@@ -23,34 +23,34 @@ import dev.assetmanagerd.agent.v1.SignDownloadRequest;
 import dev.assetmanagerd.agent.v1.SuspectBlobRequest;
 import dev.assetmanagerd.agent.v1.SuspectBlobResponse;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.asset.RecordedDigests;
+import dev.assetmanagerd.asset.RegistrySparseDigests;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CallingHost;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.garbage.scrub.SuspectBlobs;
+import dev.assetmanagerd.garbage.scrub.SuspectBlobVerifier;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.host.prepare.AssetSource;
-import dev.assetmanagerd.host.prepare.PrepareRequests;
+import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.host.prepare.PrepareRequestChecks;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.prefetch.v1.Agent;
-import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.prepare.RepeatedPrepare;
 import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.PlacementSource;
-import dev.assetmanagerd.transfer.DirectPacks;
+import dev.assetmanagerd.transfer.PackTransferPresigner;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -78,27 +78,27 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   private static final int QUEUED_MAX = 10_000;
 
   private final RegistryAccess registry;
-  private final AssetSource assets;
-  private final AgentDirectory directory;
+  private final AssetResolver assets;
+  private final ReportingAgents directory;
   private final RaftNode raft;
   private final SignatureCheck signatures;
-  private final SuspectBlobs suspects;
-  private final BlobHeals heals;
-  private final DirectPacks direct;
-  private final AgentOrders standing;
+  private final SuspectBlobVerifier suspects;
+  private final LostBlobReceiver heals;
+  private final PackTransferPresigner direct;
+  private final PendingRevocationsAndErasures standing;
   private final Executor threads;
   private final Executor answering;
 
   public AgentService(
       NodeContext node,
-      AssetSource assets,
-      AgentDirectory directory,
+      AssetResolver assets,
+      ReportingAgents directory,
       RaftNode raft,
       SignatureCheck signatures,
-      SuspectBlobs suspects,
-      BlobHeals heals,
-      DirectPacks direct,
-      AgentOrders standing) {
+      SuspectBlobVerifier suspects,
+      LostBlobReceiver heals,
+      PackTransferPresigner direct,
+      PendingRevocationsAndErasures standing) {
     this.standing = standing;
     this.direct = direct;
     this.suspects = suspects;
@@ -121,7 +121,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
 
   @Override
   public void ping(PingRequest request, StreamObserver<PingResponse> response) {
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, any) ->
@@ -134,7 +134,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     String host = CallingHost.current().name();
     boolean mayOwnVms =
         !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
-    Answers.answer(
+    UnaryResponses.answer(
         mayOwnVms ? request : request.toBuilder().clearClaims().build(),
         response,
         (scope, report) -> {
@@ -160,18 +160,21 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   }
 
   private Agent checked(CallScope scope, Agent agent) {
-    String id = Fields.id("agent.id", agent.getId());
+    String id = FieldChecks.id("agent.id", agent.getId());
     if (raft.membership().current().find(id).isPresent()) {
       throw ApiErrors.invalid("agent.id", id, "is the id of a node; set HOST_ID to another name");
     }
-    Fields.labels("agent.labels", agent.getLabelsMap());
-    Fields.text("agent.version", agent.getVersion(), Fields.MAX_NAME_CHARS);
+    FieldChecks.labels("agent.labels", agent.getLabelsMap());
+    FieldChecks.text("agent.version", agent.getVersion(), FieldChecks.MAX_NAME_CHARS);
     agent
         .getPrepareRootsList()
-        .forEach(root -> Fields.text("agent.prepare_roots", root, Fields.MAX_LOCATION_CHARS));
-    Fields.optionalId("agent.instance", agent.getInstance());
-    Fields.text(
-        "agent.warnings", String.join(" ", agent.getWarningsList()), Fields.MAX_LOCATION_CHARS);
+        .forEach(
+            root -> FieldChecks.text("agent.prepare_roots", root, FieldChecks.MAX_LOCATION_CHARS));
+    FieldChecks.optionalId("agent.instance", agent.getInstance());
+    FieldChecks.text(
+        "agent.warnings",
+        String.join(" ", agent.getWarningsList()),
+        FieldChecks.MAX_LOCATION_CHARS);
     return agent.toBuilder()
         .setIdentity(scope.callerName())
         .setPeerAddress(peerAddress(scope, agent.getPeerAddress()))
@@ -185,7 +188,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     }
     Endpoint given;
     try {
-      given = Endpoint.parse(Fields.text("agent.peer_address", text, Fields.MAX_NAME_CHARS));
+      given =
+          Endpoint.parse(FieldChecks.text("agent.peer_address", text, FieldChecks.MAX_NAME_CHARS));
     } catch (IllegalArgumentException e) {
       throw ApiErrors.invalid("agent.peer_address", text, "must be HOST:PORT");
     }
@@ -205,7 +209,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
             .setLeads(raft.isLeader())
             .setLacksSnapshots(directory.lacksSnapshots(agentId))
             .setSignsRequests(direct.isOffered())
-            .setAcceptsLayers(registry.<Boolean>readLocal(view -> view.has(Feature.LAYERS)))
+            .setAcceptsLayers(registry.<Boolean>readLocal(view -> view.has(FormatFeature.LAYERS)))
             .addAllLeasedAssetIds(
                 registry.<List<String>>readLocal(view -> view.leasedBy(host, MAX_LEASED)))
             .setPolicyVersion(System.identityHashCode(signatures.policy()));
@@ -221,11 +225,11 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void resolveAssets(
       ResolveAssetsRequest request, StreamObserver<ResolveAssetsResponse> response) {
-    Answers.answerOn(threads, "asset_ids", response, () -> resolve(request));
+    UnaryResponses.answerOn(threads, "asset_ids", response, () -> resolve(request));
   }
 
   private ResolveAssetsResponse resolve(ResolveAssetsRequest request) throws IOException {
-    List<String> references = PrepareRequests.references(request.getAssetIdsList());
+    List<String> references = PrepareRequestChecks.references(request.getAssetIdsList());
     String key = request.getIdempotencyKey();
     Optional<List<String>> repeated =
         key.isEmpty()
@@ -236,11 +240,11 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
 
     ResolveAssetsResponse.Builder response =
         ResolveAssetsResponse.newBuilder().setReplayed(repeated.isPresent());
-    for (AssetSource.Found found :
+    for (AssetResolver.Found found :
         assets.resolve(CallScope.current(), repeated.orElse(references))) {
       requireReadable(request, found);
       KnownAsset.Builder known = response.addAssetsBuilder().mergeFrom(known(found));
-      for (AssetSource.Found member : found.members()) {
+      for (AssetResolver.Found member : found.members()) {
         setMetadata(response.addMembersBuilder().mergeFrom(known(member)), member.metadata());
       }
       if (!request.getObeysRefusals()) {
@@ -252,8 +256,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   }
 
   /** An older agent would misread a newer kind of asset, or report it as damaged. */
-  private static void requireReadable(ResolveAssetsRequest agent, AssetSource.Found found) {
-    boolean isSet = SetContent.isSet(found.asset());
+  private static void requireReadable(ResolveAssetsRequest agent, AssetResolver.Found found) {
+    boolean isSet = SetWithManifest.isSet(found.asset());
     List<SetFile> files = isSet ? Manifests.files(found.content().manifest()) : List.of();
     String kind;
     if (!agent.getKnowsSets() && (isSet || SetRows.isFile(found.asset()))) {
@@ -279,8 +283,8 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void describeAssets(
       DescribeAssetsRequest request, StreamObserver<DescribeAssetsResponse> response) {
-    List<AssetSource.Found> found = new ArrayList<>();
-    Answers.answer(
+    List<AssetResolver.Found> found = new ArrayList<>();
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -297,14 +301,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
                     answering));
   }
 
-  private KnownAsset known(AssetSource.Found found) {
+  private KnownAsset known(AssetResolver.Found found) {
     return KnownAsset.newBuilder()
         .setAsset(found.asset())
         .addAllSignatures(found.signatures())
         .putAllMembers(found.memberIds())
         .setSnapshot(found.snapshot())
         .setLineage(lineage())
-        .setSparseDigest(new RecordedDigests(registry).of(found.asset()))
+        .setSparseDigest(new RegistrySparseDigests(registry).of(found.asset()))
         .setRefusal(found.refusalBy(signatures.policy()))
         .build();
   }
@@ -318,7 +322,7 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
    * @param found gets the assets, whose signatures are verified after the read
    */
   private static DescribeAssetsResponse.Builder describe(
-      RegistryView view, DescribeAssetsRequest request, List<AssetSource.Found> found) {
+      RegistryView view, DescribeAssetsRequest request, List<AssetResolver.Found> found) {
     if (request.getAssetIdsCount() > DESCRIBED_MAX) {
       throw ApiErrors.invalid(
           "asset_ids",
@@ -326,9 +330,9 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
               .formatted(request.getAssetIdsCount(), DESCRIBED_MAX));
     }
     DescribeAssetsResponse.Builder response =
-        DescribeAssetsResponse.newBuilder().setAcceptsLayers(view.has(Feature.LAYERS));
+        DescribeAssetsResponse.newBuilder().setAcceptsLayers(view.has(FormatFeature.LAYERS));
     for (String id : request.getAssetIdsList()) {
-      if (view.has(Feature.UNDELETE)) {
+      if (view.has(FormatFeature.UNDELETE)) {
         view.deleted()
             .ofId(id, MAX_DELETIONS)
             .forEach(
@@ -337,19 +341,19 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       }
       view.asset(id)
           .filter(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
-          .ifPresent(asset -> found.add(RegistryAssets.found(view, asset)));
+          .ifPresent(asset -> found.add(RegistryAssetResolver.found(view, asset)));
     }
     return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
   }
 
   @Override
   public void signDownload(SignDownloadRequest request, StreamObserver<SignedRequest> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           SignedRequest signed =
               direct.signGet(
-                  NodeBlobs.asset(registry, request.getAssetId(), request.getChecksum()));
+                  AgentBlobSender.asset(registry, request.getAssetId(), request.getChecksum()));
           AccessControl.logSecretRead(
               AgentServiceGrpc.getSignDownloadMethod().getFullMethodName(), request);
           return signed;
@@ -359,10 +363,10 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
   @Override
   public void suspectBlob(
       SuspectBlobRequest request, StreamObserver<SuspectBlobResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
-          String id = Fields.id("asset_id", request.getAssetId());
+          String id = FieldChecks.id("asset_id", request.getAssetId());
           registry
               .readLinearizableAndWait(registry.deadline(), view -> view.asset(id))
               .ifPresent(suspects::add);
@@ -377,14 +381,14 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
 
   @Override
   public void findPeers(FindPeersRequest request, StreamObserver<FindPeersResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () ->
             FindPeersResponse.newBuilder()
                 .addAllAddresses(
                     directory.peers(
-                        Fields.id("host_id", request.getHostId()),
-                        Fields.optionalChecksum("checksum", request.getChecksum())))
+                        FieldChecks.id("host_id", request.getHostId()),
+                        FieldChecks.optionalChecksum("checksum", request.getChecksum())))
                 .build());
   }
 }

@@ -4,14 +4,14 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
-import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.node.v1.ListAgentsRequest;
 import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.node.v1.ListAgentsResponse.Entry;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
+import dev.assetmanagerd.settings.HostSelector;
 import dev.assetmanagerd.vm.v1.AcceptedSave;
 import dev.assetmanagerd.vm.v1.HostState;
 import io.grpc.Deadline;
@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Asks all nodes about their agents. Futures never fail because of a node. Thread-safe. */
-record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
+record FleetAgents(String nodeId, ReportingAgents own, NodeConnections links) {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private static final Backoff QUESTIONS = Backoff.ofMillis(20, 250);
@@ -104,7 +104,8 @@ record FleetAgents(String nodeId, AgentDirectory own, NodeLinks links) {
             Entry.newBuilder()
                 .setAgent(agent)
                 .setHolding(
-                    Fleet.unreachable(agent.getId(), "its agent has not reported again yet"))
+                    FleetPrefetcher.unreachable(
+                        agent.getId(), "its agent has not reported again yet"))
                 .build());
       }
     }

@@ -1,23 +1,23 @@
 package dev.assetmanagerd.fleet;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.prefetch.HostSelector;
-import dev.assetmanagerd.host.prefetch.PrefetchOptions;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
-import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.manifest.HostFacts;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.prepare.RegistryAssets;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.settings.HostSelector;
+import dev.assetmanagerd.settings.PrefetchOptions;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -32,7 +32,8 @@ import java.util.stream.Collectors;
  * @param prefetcher fetches to this host
  * @param fleet asks all hosts
  */
-public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory agents) {
+public record PrefetchFeature(
+    Prefetcher prefetcher, FleetPrefetcher fleet, ReportingAgents agents) {
   private static final int CLIENT_CALLS = 64;
 
   /** Enough for the clients' calls of several nodes. */
@@ -48,9 +49,9 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
       NodeContext node,
       PrefetchOptions options,
       AssetFiles files,
-      CopiesAhead ahead,
-      AccessTracker access,
-      NodeLinks links,
+      ReadyCopyPolicy ahead,
+      AccessTimeTracker access,
+      NodeConnections links,
       Path sightingsFile) {
     ExecutorService clients = Threads.unqueued("asset-locate-%d", CLIENT_CALLS);
     ExecutorService disk = Threads.unqueued("asset-holding-%d", HOST_CALLS);
@@ -67,15 +68,15 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
                 (set, host) -> node.registry().readLocal(view -> membersFor(view, set, host)),
                 options,
                 node.meters()));
-    AgentSightings sightings = new AgentSightings(sightingsFile, System::nanoTime);
-    AgentDirectory agents =
-        node.closeAtStop(new AgentDirectory(node.nodeId(), sightings, System::nanoTime));
+    RecentlySeenAgents sightings = new RecentlySeenAgents(sightingsFile, System::nanoTime);
+    ReportingAgents agents =
+        node.closeAtStop(new ReportingAgents(node.nodeId(), sightings, System::nanoTime));
     node.meters()
         .gauge(
             "assetmanager_agents_connected",
             "Agents that report to this node",
             agents::countConnected);
-    Fleet fleet = new Fleet(prefetcher, agents, links, disk);
+    FleetPrefetcher fleet = new FleetPrefetcher(prefetcher, agents, links, disk);
     node.closeAtStop(sightings::saveIfChanged);
     ScheduledExecutorService timer = node.threads(Threads.timer("agent-sightings"));
     FleetAgents all = new FleetAgents(node.nodeId(), agents, links);
@@ -94,12 +95,12 @@ public record PrefetchFeature(Prefetcher prefetcher, Fleet fleet, AgentDirectory
     return new PrefetchFeature(prefetcher, fleet, agents);
   }
 
-  private static Map<Asset, Boolean> membersFor(RegistryView view, Asset set, HostFacts host) {
-    return RegistryAssets.found(view, set).content().membersFor(host).stream()
+  private static Map<Asset, Boolean> membersFor(RegistryView view, Asset set, HostProperties host) {
+    return RegistryAssetResolver.found(view, set).content().membersFor(host).stream()
         .collect(
             Collectors.toMap(
                 member -> AssetReads.found(view, "asset_id", member.id()),
-                SetContent.Member::shared,
+                SetWithManifest.Member::shared,
                 Boolean::logicalAnd,
                 LinkedHashMap::new));
   }

@@ -3,14 +3,13 @@ package dev.assetmanagerd.fleet;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.asset.AccessTracker;
+import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
 import dev.assetmanagerd.node.v1.GetHoldingRequest;
@@ -26,8 +25,9 @@ import dev.assetmanagerd.prefetch.v1.LocateAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetResponse;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.registry.model.AssetStates;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.model.AssetStatusMessages;
+import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.settings.HostSelector;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
@@ -44,10 +44,10 @@ public final class PrefetchService
   private static final int MAX_PENDING = 1000;
 
   private final RegistryAccess registry;
-  private final Fleet fleet;
+  private final FleetPrefetcher fleet;
   private final Prefetcher self;
-  private final AgentDirectory agents;
-  private final AccessTracker access;
+  private final ReportingAgents agents;
+  private final AccessTimeTracker access;
   private final Executor clients;
   private final Executor disk;
 
@@ -57,10 +57,10 @@ public final class PrefetchService
    */
   public PrefetchService(
       RegistryAccess registry,
-      Fleet fleet,
+      FleetPrefetcher fleet,
       Prefetcher self,
-      AgentDirectory agents,
-      AccessTracker access,
+      ReportingAgents agents,
+      AccessTimeTracker access,
       Executor clients,
       Executor disk) {
     this.clients = clients;
@@ -75,7 +75,7 @@ public final class PrefetchService
   @Override
   public void prefetchAsset(
       PrefetchAssetRequest request, StreamObserver<PrefetchAssetResponse> response) {
-    Answers.answerOn(clients, "asset_id", response, () -> prefetch(request));
+    UnaryResponses.answerOn(clients, "asset_id", response, () -> prefetch(request));
   }
 
   private PrefetchAssetResponse prefetch(PrefetchAssetRequest request) {
@@ -83,7 +83,7 @@ public final class PrefetchService
     Asset asset = asset(request.getAssetId());
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       throw ApiErrors.failedPrecondition(
-          "asset_id: " + AssetStates.notAvailable(asset.getId(), asset.getStatus()));
+          "asset_id: " + AssetStatusMessages.notAvailable(asset.getId(), asset.getStatus()));
     }
     access.touched(asset.getId());
     List<Host> hosts = fleet.prefetch(asset, selector);
@@ -97,7 +97,7 @@ public final class PrefetchService
   @Override
   public void locateAsset(
       LocateAssetRequest request, StreamObserver<LocateAssetResponse> response) {
-    Answers.answerOn(clients, "asset_id", response, () -> locate(request));
+    UnaryResponses.answerOn(clients, "asset_id", response, () -> locate(request));
   }
 
   private LocateAssetResponse locate(LocateAssetRequest request) {
@@ -111,7 +111,7 @@ public final class PrefetchService
 
   @Override
   public void listHosts(ListHostsRequest request, StreamObserver<ListHostsResponse> response) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         clients,
         "hosts",
         response,
@@ -138,11 +138,11 @@ public final class PrefetchService
 
   @Override
   public void listAgents(ListAgentsRequest request, StreamObserver<ListAgentsResponse> response) {
-    Answers.answerBlocking(response, () -> agents.list(request));
+    UnaryResponses.answerBlocking(response, () -> agents.list(request));
   }
 
   private Asset asset(String given) {
-    String reference = Fields.idChannelOrVm("asset_id", given);
+    String reference = FieldChecks.idChannelOrVm("asset_id", given);
     Deadline deadline = registry.deadline();
     return RegistryAccess.await(
         registry.read(
@@ -152,12 +152,13 @@ public final class PrefetchService
 
   @Override
   public void getHolding(GetHoldingRequest request, StreamObserver<Host> response) {
-    Answers.answerOn(disk, "asset", response, () -> self.holding(checked(request.getAsset())));
+    UnaryResponses.answerOn(
+        disk, "asset", response, () -> self.holding(checked(request.getAsset())));
   }
 
   @Override
   public void beginPrefetch(BeginPrefetchRequest request, StreamObserver<Host> response) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         disk,
         "asset",
         response,
@@ -169,10 +170,10 @@ public final class PrefetchService
   }
 
   private static Asset checked(Asset asset) {
-    Fields.requiredText("asset.location", asset.getLocation(), Fields.MAX_LOCATION_CHARS);
-    Fields.size("asset.size_bytes", asset.getSizeBytes(), Long.MAX_VALUE);
+    FieldChecks.requiredText("asset.location", asset.getLocation(), FieldChecks.MAX_LOCATION_CHARS);
+    FieldChecks.size("asset.size_bytes", asset.getSizeBytes(), Long.MAX_VALUE);
     return asset.toBuilder()
-        .setChecksum(Fields.optionalChecksum("asset.checksum", asset.getChecksum()))
+        .setChecksum(FieldChecks.optionalChecksum("asset.checksum", asset.getChecksum()))
         .build();
   }
 }

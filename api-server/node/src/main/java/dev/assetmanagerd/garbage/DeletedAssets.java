@@ -3,13 +3,13 @@ package dev.assetmanagerd.garbage;
 import com.google.common.primitives.Longs;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.StoredContent;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.StoredBlobHasher;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
 import dev.assetmanagerd.garbage.v1.ListDeletedAssetsResponse;
@@ -23,8 +23,8 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.DeletedRows.Deletion;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows.Deletion;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -49,7 +49,7 @@ final class DeletedAssets {
   private final RegistryAccess registry;
   private final Supplier<StorageBackend> backend;
   private final BlobReader store;
-  private final StoredContent content;
+  private final StoredBlobHasher content;
 
   /**
    * @param backend the backend that assets in the store are recorded with
@@ -58,7 +58,7 @@ final class DeletedAssets {
       RegistryAccess registry,
       Supplier<StorageBackend> backend,
       BlobReader store,
-      StoredContent content) {
+      StoredBlobHasher content) {
     this.backend = backend;
     this.store = store;
     this.content = content;
@@ -67,7 +67,7 @@ final class DeletedAssets {
 
   CompletableFuture<ListDeletedAssetsResponse> list(
       CallScope scope, ListDeletedAssetsRequest request) {
-    int size = Pages.size(request.getPageSize());
+    int size = PageLimits.size(request.getPageSize());
     long below = request.getPageToken().isEmpty() ? Long.MAX_VALUE : number(request.getPageToken());
     return registry.read(
         scope,
@@ -86,7 +86,7 @@ final class DeletedAssets {
   }
 
   private static ListDeletedAssetsResponse page(
-      DeletedRows rows, long below, int size, boolean hideExpired) {
+      DeletedAssetRows rows, long below, int size, boolean hideExpired) {
     ListDeletedAssetsResponse.Builder page = ListDeletedAssetsResponse.newBuilder();
     long last = below;
     long bytes = 0;
@@ -101,7 +101,7 @@ final class DeletedAssets {
           continue;
         }
         bytes += asset.getSerializedSize();
-        if (page.getAssetsCount() == size || bytes > Pages.MAX_BYTES || hidden > MAX_HIDDEN) {
+        if (page.getAssetsCount() == size || bytes > PageLimits.MAX_BYTES || hidden > MAX_HIDDEN) {
           return page.setNextPageToken(
                   PageToken.encode(
                       Long.toString(last), ListDeletedAssetsRequest.getDefaultInstance()))
@@ -116,7 +116,7 @@ final class DeletedAssets {
 
   /** Blocks until the asset is back. */
   UndeleteAssetResponse undelete(CallScope scope, UndeleteAssetRequest request) throws IOException {
-    String id = Fields.id("asset_id", request.getAssetId());
+    String id = FieldChecks.id("asset_id", request.getAssetId());
     UndeleteAsset.Builder undelete =
         UndeleteAsset.newBuilder().setAssetId(id).setNumber(request.getNumber());
     List<Deletion> returning =
@@ -187,9 +187,9 @@ final class DeletedAssets {
     }
     PurgeDeleted.Builder purge =
         PurgeDeleted.newBuilder()
-            .setAssetId(Fields.optionalId("asset_id", request.getAssetId()))
+            .setAssetId(FieldChecks.optionalId("asset_id", request.getAssetId()))
             .setAll(request.getAll())
-            .setLimit(Reaper.BATCH);
+            .setLimit(DeletionWorker.BATCH);
     Deadline deadline = registry.deadlineForLongWork();
     long count = 0;
     boolean more = true;

@@ -8,12 +8,12 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.PageLimits;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
@@ -23,11 +23,12 @@ import dev.assetmanagerd.log.v1.LeasesExpired;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.Committed;
+import dev.assetmanagerd.raft.CommittedOutcome;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Idle;
-import dev.assetmanagerd.registry.table.KeptKernels;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.IdleThreshold;
+import dev.assetmanagerd.registry.table.ProtectedKernels;
+import dev.assetmanagerd.settings.GarbageOptions;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
@@ -48,7 +49,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Collects garbage on the leader, on request and on schedule. Ends expired leases, then marks
- * assets that have been unused for long enough. The {@link Reaper} deletes them.
+ * assets that have been unused for long enough. The {@link DeletionWorker} deletes them.
  *
  * <p>Reading only finds candidates. The command that marks them checks them again, so a lease taken
  * meanwhile still protects its asset, and a command of an old term is refused. Looking for garbage
@@ -77,7 +78,7 @@ final class GarbageCollection {
   private final Clock clock;
   private final LongSupplier nanoClock;
   private final int batch;
-  private final Batching expiries;
+  private final JobThrottle expiries;
   private final Counter assetsMarked;
   private final Counter bytesFreed;
   private final LongConsumer durations;
@@ -106,7 +107,7 @@ final class GarbageCollection {
     this.rate = rate;
     this.wakeReaper = wakeReaper;
     this.nanoClock = nanoClock;
-    this.expiries = new Batching(GarbageFeature.REAPER_INTERVAL, clock);
+    this.expiries = new JobThrottle(GarbageFeature.REAPER_INTERVAL, clock);
     // A batch waits for at most about a second of the rate limit.
     this.batch = Math.min(ASSETS_PER_COMMAND, options.rateLimit());
     Meters meters = node.meters();
@@ -180,7 +181,7 @@ final class GarbageCollection {
 
   /** Returns how long an asset must have been unused. */
   private long idleSeconds(CallScope scope, GarbageCollectRequest request) {
-    long seconds = Fields.seconds("max_age_seconds", request.getMaxAgeSeconds());
+    long seconds = FieldChecks.seconds("max_age_seconds", request.getMaxAgeSeconds());
     return seconds == 0 && !scope.anyAge() ? options.maxAge().toSeconds() : seconds;
   }
 
@@ -222,7 +223,7 @@ final class GarbageCollection {
       return DeletionMarked.getDefaultInstance();
     }
     boolean recheck =
-        anyKernel && registry.<Boolean>readLocal(view -> view.has(Feature.KEPT_KERNELS));
+        anyKernel && registry.<Boolean>readLocal(view -> view.has(FormatFeature.KEPT_KERNELS));
     return mark(
             term,
             garbage,
@@ -234,7 +235,7 @@ final class GarbageCollection {
   }
 
   private Set<String> keptKernels() {
-    return registry.readLocal(view -> KeptKernels.ids(view.context().sql()));
+    return registry.readLocal(view -> ProtectedKernels.ids(view.context().sql()));
   }
 
   private int expireLeases(long term, @Nullable Deadline deadline) {
@@ -250,7 +251,8 @@ final class GarbageCollection {
     return count;
   }
 
-  private Committed propose(long term, Command.Builder command, @Nullable Deadline deadline) {
+  private CommittedOutcome propose(
+      long term, Command.Builder command, @Nullable Deadline deadline) {
     return registry.proposeInTerm(
         term, command, deadline == null ? Deadlines.after(RegistryAccess.STEP_TIMEOUT) : deadline);
   }
@@ -267,13 +269,13 @@ final class GarbageCollection {
     int bytes = 0;
     Asset after = null;
     try {
-      for (int number = 1; bytes <= Pages.MAX_BYTES - ROOM_BYTES; number++) {
-        List<Asset> found = candidates(idleSeconds, after, Pages.MAX_BYTES - bytes);
+      for (int number = 1; bytes <= PageLimits.MAX_BYTES - ROOM_BYTES; number++) {
+        List<Asset> found = candidates(idleSeconds, after, PageLimits.MAX_BYTES - bytes);
         if (found.isEmpty() && scope.idempotencyKey().isEmpty()) {
           break;
         }
         int position = number;
-        Committed committed =
+        CommittedOutcome committed =
             mark(term, found, deletion, command -> scope.keyed(command, position), deadline);
         scope.wrote(committed.index());
         DeletionMarked marked = committed.outcome().getDeletionMarked();
@@ -356,7 +358,7 @@ final class GarbageCollection {
         .build();
   }
 
-  private Committed mark(
+  private CommittedOutcome mark(
       long term,
       List<Asset> found,
       MarkDeleting deletion,
@@ -369,7 +371,7 @@ final class GarbageCollection {
         Command.newBuilder()
             .setMarkDeleting(
                 deletion.toBuilder().addAllAssetIds(found.stream().map(Asset::getId).toList()));
-    Committed committed = propose(term, keyed.apply(command), deadline);
+    CommittedOutcome committed = propose(term, keyed.apply(command), deadline);
     DeletionMarked marked = committed.outcome().getDeletionMarked();
     if (marked.getMarkedCount() > 0 && !committed.outcome().getReplayed()) {
       assetsMarked.increment(marked.getMarkedCount());
@@ -381,16 +383,17 @@ final class GarbageCollection {
   }
 
   private List<Asset> candidates(long idleSeconds, @Nullable Asset after, int maxBytes) {
-    Idle idle = idle(idleSeconds);
+    IdleThreshold idle = idle(idleSeconds);
     return registry.readLocal(view -> page(view, idle, after, maxBytes));
   }
 
-  private Idle idle(long seconds) {
-    return Idle.at(clock.instant().getEpochSecond(), seconds);
+  private IdleThreshold idle(long seconds) {
+    return IdleThreshold.at(clock.instant().getEpochSecond(), seconds);
   }
 
   /** Returns one batch of candidates, shortened so that they fit with the files of their sets. */
-  private List<Asset> page(RegistryView view, Idle idle, @Nullable Asset after, int maxBytes) {
+  private List<Asset> page(
+      RegistryView view, IdleThreshold idle, @Nullable Asset after, int maxBytes) {
     List<Asset> kept = new ArrayList<>();
     int bytes = 0;
     for (Asset asset : view.collectable(idle, after, batch)) {
@@ -406,13 +409,13 @@ final class GarbageCollection {
 
   /** Lists the same batches as a real run, from one snapshot. */
   private GarbageCollectResponse dryRun(RegistryView view, long idleSeconds, boolean now) {
-    Idle idle = idle(idleSeconds);
+    IdleThreshold idle = idle(idleSeconds);
     List<Asset> going = new ArrayList<>();
-    FilesOfSets files = new FilesOfSets(view);
+    SetFileDeletionPreview files = new SetFileDeletionPreview(view);
     int bytes = 0;
     Asset after = null;
-    while (bytes <= Pages.MAX_BYTES - ROOM_BYTES) {
-      List<Asset> page = page(view, idle, after, Pages.MAX_BYTES - bytes);
+    while (bytes <= PageLimits.MAX_BYTES - ROOM_BYTES) {
+      List<Asset> page = page(view, idle, after, PageLimits.MAX_BYTES - bytes);
       if (page.isEmpty()) {
         break;
       }
@@ -424,7 +427,7 @@ final class GarbageCollection {
     return GarbageCollectResponse.newBuilder()
         .addAllDeletedAssets(going)
         .setBytesFreed(
-            SharedBlobs.bytesFreed(view, going, now || options.undeleteWindow().isZero()))
+            SharedBlobCheck.bytesFreed(view, going, now || options.undeleteWindow().isZero()))
         .build();
   }
 }

@@ -4,21 +4,22 @@ import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.asset.StoredBlobHasher;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.leader.JobRunner;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJob;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.RecoveryService;
-import dev.assetmanagerd.recovery.VmNotes;
 import dev.assetmanagerd.recovery.VmRecovery;
 import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
-import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.settings.GarbageOptions;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -26,7 +27,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
-/** Garbage collection: the {@link Reaper}, the {@link GarbageCollection} and the sweeps. */
+/** Garbage collection: the {@link DeletionWorker}, the {@link GarbageCollection} and the sweeps. */
 public final class GarbageFeature {
   static final Duration REAPER_INTERVAL = Duration.ofSeconds(1);
   private static final Duration PART_SWEEP_INTERVAL = Duration.ofHours(1);
@@ -44,21 +45,21 @@ public final class GarbageFeature {
       GarbageOptions options,
       Supplier<StorageBackend> backend,
       BlobStore blobs,
-      BlobParts parts,
-      StoredContent content,
-      VmNotes notes,
+      UploadPartStore parts,
+      StoredBlobHasher content,
+      RecoveryRecordWriter recoveryRecords,
       Supplier<List<String>> hostClaims) {
 
-    Executor threads = node.threads(Threads.pool("blob-delete-%d", Reaper.S3_AT_ONCE));
+    Executor threads = node.threads(Threads.pool("blob-delete-%d", DeletionWorker.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
-    ExpiredAssets expired = new ExpiredAssets(node, inDoubt(options, notes));
-    this.reaper = node.leaderJob("asset-reaper", Schedule.every(REAPER_INTERVAL));
+    DeletedAssetPurger expired = new DeletedAssetPurger(node, inDoubt(options, recoveryRecords));
+    this.reaper = node.leaderJob("asset-reaper", JobSchedule.every(REAPER_INTERVAL));
     reaper.start(
-        new Reaper(
+        new DeletionWorker(
             node,
             backend,
-            new CheckedDeleter(registry, backend, blobs),
-            (term, condemned) -> notes.deletable(condemned),
+            new SafeBlobDeleter(registry, backend, blobs),
+            (term, condemned) -> recoveryRecords.deletable(condemned),
             expired,
             RateLimiter.create(options.rateLimit()),
             threads,
@@ -67,7 +68,7 @@ public final class GarbageFeature {
     this.collection =
         new GarbageCollection(
             node, options, RateLimiter.create(options.rateLimit()), reaper::wake, System::nanoTime);
-    PartSweep partSweep = new PartSweep(node, parts, blobs);
+    UploadPartSweep partSweep = new UploadPartSweep(node, parts, blobs);
     MissingBlobs missing = new MissingBlobs(registry, backend, blobs);
     OrphanSweep sweep =
         new OrphanSweep(
@@ -83,18 +84,18 @@ public final class GarbageFeature {
             missing,
             blobs,
             partSweep,
-            new IndexSweep(registry, blobs),
+            new BlockIndexSweep(registry, blobs),
             expired,
-            notes);
+            recoveryRecords);
     node.serve(
         RecoveryServiceGrpc.bindService(
             new RecoveryService(
-                new VmRecovery(registry, notes, hostClaims),
-                new StoreCheck(node, backend, blobs, missing, notes, threads)::run)));
+                new VmRecovery(registry, recoveryRecords, hostClaims),
+                new LostBlobCheck(node, backend, blobs, missing, recoveryRecords, threads)::run)));
     node.serve(
         GarbageServiceGrpc.bindService(
             new GarbageService(
-                new Explanation(registry, backend, options, node.clock()),
+                new GarbageExplanation(registry, backend, options, node.clock()),
                 sweep,
                 new DeletedAssets(registry, backend, blobs, content))));
     if (options.enabled()) {
@@ -102,17 +103,17 @@ public final class GarbageFeature {
       UnaryOperator<LeaderJob> asOwner =
           job ->
               term -> {
-                if (notes.reconciler().isCurrent()) {
+                if (recoveryRecords.reconciler().isCurrent()) {
                   job.run(term);
                 }
               };
-      node.leaderJob("snapshot-collector", Schedule.every(REAPER_INTERVAL))
+      node.leaderJob("snapshot-collector", JobSchedule.every(REAPER_INTERVAL))
           .start(asOwner.apply(collection::deleteExpiredSnapshots));
-      node.leaderJob("asset-collector", Schedule.spread(options.interval()))
+      node.leaderJob("asset-collector", JobSchedule.spread(options.interval()))
           .start(asOwner.apply(collection::runOnSchedule));
-      node.leaderJob("asset-sweeper", Schedule.spread(options.sweepInterval()))
+      node.leaderJob("asset-sweeper", JobSchedule.spread(options.sweepInterval()))
           .start(asOwner.apply(sweep::runOnSchedule));
-      node.leaderJob("upload-sweeper", Schedule.spread(PART_SWEEP_INTERVAL))
+      node.leaderJob("upload-sweeper", JobSchedule.spread(PART_SWEEP_INTERVAL))
           .start(asOwner.apply(partSweep::runOnSchedule));
     }
   }
@@ -121,9 +122,12 @@ public final class GarbageFeature {
    * Whether the registry may be outdated. A short rollback cannot be detected, so the guide has
    * operators turn collection off after any.
    */
-  public static BooleanSupplier inDoubt(GarbageOptions options, VmNotes notes) {
+  public static BooleanSupplier inDoubt(
+      GarbageOptions options, RecoveryRecordWriter recoveryRecords) {
     return () ->
-        !options.enabled() || !notes.reconciler().isCurrent() || notes.ownership().keepsOrphans();
+        !options.enabled()
+            || !recoveryRecords.reconciler().isCurrent()
+            || recoveryRecords.ownership().keepsOrphans();
   }
 
   /** Collects on request. Blocks until it is done or the deadline has passed. */

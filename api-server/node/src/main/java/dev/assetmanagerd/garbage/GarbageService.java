@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
-import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
@@ -17,11 +17,11 @@ import io.grpc.stub.StreamObserver;
 
 /** The calls about garbage, except the one that collects it. */
 final class GarbageService implements GarbageServiceGrpc.AsyncService {
-  private final Explanation explanation;
+  private final GarbageExplanation explanation;
   private final OrphanSweep sweep;
   private final DeletedAssets deleted;
 
-  GarbageService(Explanation explanation, OrphanSweep sweep, DeletedAssets deleted) {
+  GarbageService(GarbageExplanation explanation, OrphanSweep sweep, DeletedAssets deleted) {
     this.deleted = deleted;
     this.explanation = explanation;
     this.sweep = sweep;
@@ -30,30 +30,30 @@ final class GarbageService implements GarbageServiceGrpc.AsyncService {
   @Override
   public void explainAsset(
       ExplainAssetRequest request, StreamObserver<ExplainAssetResponse> response) {
-    Answers.answer(request, response, explanation::explain);
+    UnaryResponses.answer(request, response, explanation::explain);
   }
 
   @Override
   public void sweepOrphans(
       SweepOrphansRequest request, StreamObserver<SweepOrphansResponse> response) {
-    Answers.answerBlocking(response, () -> sweep.run(request));
+    UnaryResponses.answerBlocking(response, () -> sweep.run(request));
   }
 
   @Override
   public void listDeletedAssets(
       ListDeletedAssetsRequest request, StreamObserver<ListDeletedAssetsResponse> response) {
-    Answers.answer(request, response, deleted::list);
+    UnaryResponses.answer(request, response, deleted::list);
   }
 
   @Override
   public void undeleteAsset(
       UndeleteAssetRequest request, StreamObserver<UndeleteAssetResponse> response) {
-    Answers.answerBlocking(response, () -> deleted.undelete(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> deleted.undelete(CallScope.current(), request));
   }
 
   @Override
   public void purgeDeletedAssets(
       PurgeDeletedAssetsRequest request, StreamObserver<PurgeDeletedAssetsResponse> response) {
-    Answers.answerBlocking(response, () -> deleted.purge(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> deleted.purge(CallScope.current(), request));
   }
 }

@@ -5,7 +5,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -69,7 +69,7 @@ final class MissingBlobs {
       List<String> missing, List<String> stillMissing, List<String> found, long available) {
     /** Whether so many blobs are missing that this is probably the wrong store. */
     boolean isImplausible() {
-      return Plausibility.isImplausible(missing.size(), available);
+      return SweepSafetyCheck.isImplausible(missing.size(), available);
     }
   }
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.garbage;
 import com.google.common.base.Stopwatch;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.CondemnBlobs;
 import dev.assetmanagerd.process.FailPoint;
@@ -28,8 +28,8 @@ import java.util.stream.Stream;
  * Finds blobs named by their digest that have no record.
  *
  * <p>A command condemns a blob after checking again that no asset or running upload refers to it.
- * Then the {@link Reaper} deletes it. The blob must also be old, because somebody may have copied
- * it into the store to register it soon.
+ * Then the {@link DeletionWorker} deletes it. The blob must also be old, because somebody may have
+ * copied it into the store to register it soon.
  */
 final class OrphanBlobs {
   private static final int BATCH = 256;

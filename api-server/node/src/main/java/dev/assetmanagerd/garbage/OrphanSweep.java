@@ -1,18 +1,19 @@
 package dev.assetmanagerd.garbage;
 
 import com.google.rpc.Code;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.leader.LeaderJobs;
-import dev.assetmanagerd.recovery.Reconciler;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.StoreOwnership;
-import dev.assetmanagerd.recovery.VmNotes;
-import dev.assetmanagerd.storage.blob.BlobCleaner;
+import dev.assetmanagerd.recovery.VmReconciler;
+import dev.assetmanagerd.settings.GarbageOptions;
+import dev.assetmanagerd.storage.blob.InterruptedUploadCleaner;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Context;
 import io.grpc.Deadline;
@@ -44,12 +45,12 @@ final class OrphanSweep {
   private final GarbageOptions options;
   private final OrphanBlobs orphans;
   private final MissingBlobs missing;
-  private final BlobCleaner cleaner;
-  private final PartSweep parts;
-  private final IndexSweep indexes;
-  private final ExpiredAssets expired;
+  private final InterruptedUploadCleaner cleaner;
+  private final UploadPartSweep parts;
+  private final BlockIndexSweep indexes;
+  private final DeletedAssetPurger expired;
   private final StoreOwnership ownership;
-  private final Reconciler reconciler;
+  private final VmReconciler reconciler;
   private final Counter condemned;
   private final Counter refused;
   private final AtomicBoolean running = new AtomicBoolean();
@@ -59,11 +60,11 @@ final class OrphanSweep {
       GarbageOptions options,
       OrphanBlobs orphans,
       MissingBlobs missing,
-      BlobCleaner cleaner,
-      PartSweep parts,
-      IndexSweep indexes,
-      ExpiredAssets expired,
-      VmNotes records) {
+      InterruptedUploadCleaner cleaner,
+      UploadPartSweep parts,
+      BlockIndexSweep indexes,
+      DeletedAssetPurger expired,
+      RecoveryRecordWriter records) {
     this.expired = expired;
     this.ownership = records.ownership();
     this.reconciler = records.reconciler();
@@ -87,7 +88,7 @@ final class OrphanSweep {
 
   /** Sweeps on request. Blocks until it is done or the deadline has passed. */
   SweepOrphansResponse run(SweepOrphansRequest request) throws IOException {
-    long seconds = Fields.seconds("min_age_seconds", request.getMinAgeSeconds());
+    long seconds = FieldChecks.seconds("min_age_seconds", request.getMinAgeSeconds());
     Duration minAge = seconds == 0 ? options.orphanAge() : Duration.ofSeconds(seconds);
     long term = leader.requireTerm();
     Deadline deadline = registry.deadlineForLongWork();
@@ -212,7 +213,7 @@ final class OrphanSweep {
               + " Register those that you need with asset register, and then run gc sweep",
           found.orphans().size());
     } else if (!plan.asked()
-        && Plausibility.isImplausible(found.orphans().size(), found.listed())) {
+        && SweepSafetyCheck.isImplausible(found.orphans().size(), found.listed())) {
       refused.increment();
       log.error(
           "SWEEP REFUSED: {} of {} blobs in the store have no record, so they probably belong to"

@@ -1,21 +1,21 @@
 package dev.assetmanagerd.guard;
 
 import dev.assetmanagerd.access.Caller;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Revoke;
-import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.command.RevocationHandler;
 import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.tls.Fingerprints;
+import dev.assetmanagerd.tls.CertificateFingerprints;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Revokes certificates. */
-public record RevocationService(RegistryAccess registry, VmNotes notes)
+public record RevocationService(RegistryAccess registry, RecoveryRecordWriter recoveryRecords)
     implements RevocationServiceGrpc.AsyncService {
   private static final Logger log = LoggerFactory.getLogger(RevocationService.class);
 
@@ -32,7 +32,7 @@ public record RevocationService(RegistryAccess registry, VmNotes notes)
 
   @Override
   public void revoke(RevokeRequest request, StreamObserver<Revocations> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           check(request);
@@ -45,7 +45,7 @@ public record RevocationService(RegistryAccess registry, VmNotes notes)
                       Command.newBuilder().setRevoke(Revoke.newBuilder().setRequest(request))),
                   registry.deadline());
           try {
-            notes.putRevocations();
+            recoveryRecords.putRevocations();
           } catch (IOException | StatusRuntimeException e) {
             // The revocation holds anyway, and the leader tries again.
             log.warn("the store does not know of the revocation yet: {}", e.getMessage());
@@ -58,11 +58,11 @@ public record RevocationService(RegistryAccess registry, VmNotes notes)
     if (request.getSubjectsCount() == 0 || request.getSubjectsCount() > MAX_SUBJECTS) {
       throw ApiErrors.invalid("subjects", "must have 1 to " + MAX_SUBJECTS + " entries");
     }
-    Fields.size("expires_at", request.getExpiresAt(), Long.MAX_VALUE);
+    FieldChecks.size("expires_at", request.getExpiresAt(), Long.MAX_VALUE);
     for (String subject : request.getSubjectsList()) {
-      Fields.requiredText("subjects", subject, MAX_SUBJECT_CHARS);
-      if (subject.startsWith(Fingerprints.PREFIX)
-          && !Sha256.isDigest(subject.substring(Fingerprints.PREFIX.length()))) {
+      FieldChecks.requiredText("subjects", subject, MAX_SUBJECT_CHARS);
+      if (subject.startsWith(CertificateFingerprints.PREFIX)
+          && !Sha256.isDigest(subject.substring(CertificateFingerprints.PREFIX.length()))) {
         throw ApiErrors.invalid("subjects", subject, "needs 64 hexadecimal digits in lower case");
       }
       if (subject.startsWith("/")
@@ -84,7 +84,7 @@ public record RevocationService(RegistryAccess registry, VmNotes notes)
   @Override
   public void listRevocations(
       ListRevocationsRequest request, StreamObserver<Revocations> response) {
-    Answers.answerBlocking(response, this::all);
+    UnaryResponses.answerBlocking(response, this::all);
   }
 
   private Revocations all() {

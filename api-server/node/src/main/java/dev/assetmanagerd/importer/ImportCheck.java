@@ -3,10 +3,10 @@ package dev.assetmanagerd.importer;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.PathFiles;
+import dev.assetmanagerd.asset.FilesRegisteredByPath;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -88,7 +88,8 @@ final class ImportCheck implements AutoCloseable {
     String location = asset.getLocation();
     Optional<BlobStat> file = store.stat(location);
     if (file.isPresent()
-        && (next.verified() || PathFiles.checksum(store, location).equals(asset.getChecksum()))) {
+        && (next.verified()
+            || FilesRegisteredByPath.checksum(store, location).equals(asset.getChecksum()))) {
       return;
     }
     // The asset or its file may have been replaced while the file was read.

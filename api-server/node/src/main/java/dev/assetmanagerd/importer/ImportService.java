@@ -3,14 +3,14 @@ package dev.assetmanagerd.importer;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.asset.StoreInUse;
-import dev.assetmanagerd.asset.StoredContent;
+import dev.assetmanagerd.asset.StoredBlobHasher;
+import dev.assetmanagerd.asset.request.ActiveStore;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
 import dev.assetmanagerd.importer.v1.ImportAssetsResponse;
 import dev.assetmanagerd.importer.v1.ImportLeasesRequest;
@@ -20,7 +20,6 @@ import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
 import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.importer.v1.OldAsset;
 import dev.assetmanagerd.importer.v1.OldLease;
-import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
@@ -29,6 +28,7 @@ import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.ImportPreview;
+import dev.assetmanagerd.settings.LeaseLimits;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import io.grpc.Deadline;
 import io.grpc.stub.StreamObserver;
@@ -75,7 +75,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   private final ImportedRows rows;
   private final ImportedBlobs blobs;
   private final ImportCheck check;
-  private final Supplier<StoreInUse> store;
+  private final Supplier<ActiveStore> store;
   private final Clock clock;
 
   /**
@@ -87,7 +87,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
       AssetSettings assets,
       LeaseLimits leases,
       Map<StorageBackend, BlobReader> readers,
-      StoredContent content,
+      StoredBlobHasher content,
       Clock clock) {
     boolean httpSources = readers.containsKey(StorageBackend.STORAGE_BACKEND_HTTP);
     this.registry = registry;
@@ -102,7 +102,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   public void importAssets(
       ImportAssetsRequest request, StreamObserver<ImportAssetsResponse> response) {
     CallScope scope = CallScope.current();
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         threads, "assets", response, () -> followUp(request, importAssets(scope, request)));
   }
 
@@ -110,7 +110,7 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
   public void importLeases(
       ImportLeasesRequest request, StreamObserver<ImportLeasesResponse> response) {
     CallScope scope = CallScope.current();
-    Answers.answerOn(threads, "leases", response, () -> importLeases(scope, request));
+    UnaryResponses.answerOn(threads, "leases", response, () -> importLeases(scope, request));
   }
 
   private ImportAssetsResponse importAssets(CallScope scope, ImportAssetsRequest request)

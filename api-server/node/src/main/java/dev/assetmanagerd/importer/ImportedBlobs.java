@@ -5,20 +5,20 @@ import static dev.assetmanagerd.importer.ImportedRows.refused;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.asset.StoredContent;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallReads;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.asset.StoredBlobHasher;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import dev.assetmanagerd.log.v1.ImportAssets;
-import dev.assetmanagerd.storage.blob.BlobCompanion;
+import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
 import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
-import dev.assetmanagerd.storage.blob.LocationSyntax;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.http.HttpSourceException;
 import io.grpc.Deadline;
@@ -42,7 +42,7 @@ import java.util.concurrent.Executor;
  */
 final class ImportedBlobs {
   private final Map<StorageBackend, BlobReader> readers;
-  private final StoredContent content;
+  private final StoredBlobHasher content;
   private final AssetSettings settings;
   private final Executor statThreads;
 
@@ -52,7 +52,7 @@ final class ImportedBlobs {
    */
   ImportedBlobs(
       Map<StorageBackend, BlobReader> readers,
-      StoredContent content,
+      StoredBlobHasher content,
       AssetSettings settings,
       Executor statThreads) {
     this.readers = readers;
@@ -71,7 +71,7 @@ final class ImportedBlobs {
   void verify(
       ImportAssets.Builder command, Collection<Integer> positions, ImportAssetsRequest request)
       throws IOException {
-    Deadline deadline = CallReads.deadline(settings.fetchTimeout());
+    Deadline deadline = CancellableBlobReads.deadline(settings.fetchTimeout());
     Map<Integer, CompletableFuture<Lookup>> lookups = new HashMap<>();
     for (int position : positions) {
       Asset asset = command.getItems(position).getAsset();
@@ -94,12 +94,12 @@ final class ImportedBlobs {
   private Lookup lookUp(Asset asset) {
     String location = asset.getLocation();
     boolean http = asset.getBackend() == StorageBackend.STORAGE_BACKEND_HTTP;
-    if (!http && BlobCompanion.isCompanion(location)) {
+    if (!http && BlobSidecar.isCompanion(location)) {
       return refusedLookup(
           Reason.REASON_INVALID, "location: names the metadata file of a blob, not an asset");
     }
     try {
-      return new Lookup(StoredContent.stat(reader(asset), location), Optional.empty());
+      return new Lookup(StoredBlobHasher.stat(reader(asset), location), Optional.empty());
     } catch (InvalidLocationException e) {
       return refusedLookup(Reason.REASON_INVALID, String.valueOf(e.getMessage()));
     } catch (HttpSourceException e) {
@@ -215,7 +215,7 @@ final class ImportedBlobs {
       return;
     }
     try {
-      LocationSyntax.check(asset.getLocation());
+      BlobLocationSyntax.check(asset.getLocation());
     } catch (InvalidLocationException e) {
       item.setRefused(refused(Reason.REASON_BLOB_MISSING, nothing + "; " + e.getMessage()));
       return;

@@ -3,18 +3,18 @@ package dev.assetmanagerd.importer;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetRequests;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import dev.assetmanagerd.importer.v1.OldAsset;
 import dev.assetmanagerd.importer.v1.OldLease;
-import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.ImportedLease;
+import dev.assetmanagerd.settings.LeaseLimits;
 import io.grpc.StatusRuntimeException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -73,21 +73,23 @@ final class ImportedRows {
 
   private Asset checked(Asset row) {
     return Asset.newBuilder()
-        .setId(Fields.id("id", row.getId()))
-        .setName(Fields.requiredText("name", row.getName(), Fields.MAX_NAME_CHARS))
-        .setType(Fields.type("type", row.getTypeValue()))
+        .setId(FieldChecks.id("id", row.getId()))
+        .setName(FieldChecks.requiredText("name", row.getName(), FieldChecks.MAX_NAME_CHARS))
+        .setType(FieldChecks.type("type", row.getTypeValue()))
         .setStatus(row.getStatus())
-        .setBackend(AssetRequests.backend(row.getBackendValue(), settings.backend()))
-        .setLocation(Fields.requiredText("location", row.getLocation(), Fields.MAX_LOCATION_CHARS))
-        .setSizeBytes(Fields.size("size_bytes", row.getSizeBytes(), settings.maxBytes()))
-        .setChecksum(Fields.optionalChecksum("checksum", row.getChecksum()))
-        .putAllLabels(Fields.labels("labels", row.getLabelsMap()))
-        .setCreatedBy(Fields.text("created_by", row.getCreatedBy(), Fields.MAX_NAME_CHARS))
+        .setBackend(AssetRequestChecks.backend(row.getBackendValue(), settings.backend()))
+        .setLocation(
+            FieldChecks.requiredText("location", row.getLocation(), FieldChecks.MAX_LOCATION_CHARS))
+        .setSizeBytes(FieldChecks.size("size_bytes", row.getSizeBytes(), settings.maxBytes()))
+        .setChecksum(FieldChecks.optionalChecksum("checksum", row.getChecksum()))
+        .putAllLabels(FieldChecks.labels("labels", row.getLabelsMap()))
+        .setCreatedBy(
+            FieldChecks.text("created_by", row.getCreatedBy(), FieldChecks.MAX_NAME_CHARS))
         .setCreatedAt(time("created_at", row.getCreatedAt()))
         .setLastAccessedAt(time("last_accessed_at", row.getLastAccessedAt()))
-        .setBuildId(Fields.text("build_id", row.getBuildId(), Fields.MAX_NAME_CHARS))
+        .setBuildId(FieldChecks.text("build_id", row.getBuildId(), FieldChecks.MAX_NAME_CHARS))
         .setSourceImage(
-            Fields.text("source_image", row.getSourceImage(), Fields.MAX_LOCATION_CHARS))
+            FieldChecks.text("source_image", row.getSourceImage(), FieldChecks.MAX_LOCATION_CHARS))
         .build();
   }
 
@@ -123,10 +125,11 @@ final class ImportedRows {
   private ImportedLease checked(OldLease old, long nowMillis) {
     ImportedLease.Builder lease =
         ImportedLease.newBuilder()
-            .setId(Fields.id("id", old.getId()))
-            .setAssetId(Fields.id("asset_id", old.getAssetId()))
+            .setId(FieldChecks.id("id", old.getId()))
+            .setAssetId(FieldChecks.id("asset_id", old.getAssetId()))
             .setAcquiredBy(
-                Fields.requiredText("acquired_by", old.getAcquiredBy(), Fields.MAX_NAME_CHARS))
+                FieldChecks.requiredText(
+                    "acquired_by", old.getAcquiredBy(), FieldChecks.MAX_NAME_CHARS))
             .setAcquiredAt(time("acquired_at", old.getAcquiredAt()));
     if (!old.hasExpiresAt()) {
       leases.checkEndless("expires_at");

@@ -53,7 +53,7 @@ public final class JobRunner implements Executor, AutoCloseable {
 
   private final LeaderJobs jobs;
   private final String name;
-  private final Schedule schedule;
+  private final JobSchedule schedule;
   private final ScheduledExecutorService thread;
   private final Random chance = new Random();
   private volatile Attempt attempt = term -> true;
@@ -64,7 +64,7 @@ public final class JobRunner implements Executor, AutoCloseable {
   @GuardedBy("this")
   private @Nullable Future<?> next;
 
-  JobRunner(LeaderJobs jobs, String name, Schedule schedule) {
+  JobRunner(LeaderJobs jobs, String name, JobSchedule schedule) {
     this.jobs = jobs;
     this.name = name;
     this.schedule = schedule;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.leader;
 
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.raft.LeadershipListener;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -35,7 +35,7 @@ public final class LeaderJobs implements LeadershipListener, AutoCloseable {
    *
    * @param name of the job's thread, and of the job in the log
    */
-  public JobRunner runner(String name, Schedule schedule) {
+  public JobRunner runner(String name, JobSchedule schedule) {
     return new JobRunner(this, name, schedule);
   }
 

@@ -2,9 +2,9 @@ package dev.assetmanagerd.lease;
 
 import com.google.protobuf.Message;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.PageLimits;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
@@ -28,6 +28,7 @@ import dev.assetmanagerd.log.v1.LeasesReleased;
 import dev.assetmanagerd.log.v1.LeasesRenewed;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
+import dev.assetmanagerd.settings.LeaseLimits;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -49,13 +50,14 @@ final class LeaseChanges {
 
   CompletableFuture<AcquireLeasesResponse> acquire(CallScope scope, AcquireLeasesRequest request) {
     return change(
-            scope, Command.newBuilder().setAcquireLeases(LeaseRequests.acquire(request, limits)))
+            scope,
+            Command.newBuilder().setAcquireLeases(LeaseRequestChecks.acquire(request, limits)))
         .thenApply(
             outcome -> {
               LeasesGranted granted = outcome.getLeasesGranted();
               AcquireLeasesResponse.Builder response =
                   AcquireLeasesResponse.newBuilder().addAllLeases(granted.getLeasesList());
-              if (bytes(granted.getAssetsList()) <= Pages.MAX_BYTES) {
+              if (bytes(granted.getAssetsList()) <= PageLimits.MAX_BYTES) {
                 response.addAllAssets(granted.getAssetsList());
               }
               return response.build();
@@ -67,7 +69,8 @@ final class LeaseChanges {
   }
 
   CompletableFuture<RenewLeasesResponse> renew(CallScope scope, RenewLeasesRequest request) {
-    return change(scope, Command.newBuilder().setRenewLeases(LeaseRequests.renew(request, limits)))
+    return change(
+            scope, Command.newBuilder().setRenewLeases(LeaseRequestChecks.renew(request, limits)))
         .thenApply(
             outcome -> {
               LeasesRenewed renewed = outcome.getLeasesRenewed();
@@ -81,7 +84,7 @@ final class LeaseChanges {
   /** Releases the leases in batches, with one command for each, until the holder has none left. */
   CompletableFuture<ReleaseHolderResponse> releaseHolder(
       CallScope scope, ReleaseHolderRequest request) {
-    String holder = LeaseRequests.holder(request.getAcquiredBy());
+    String holder = LeaseRequestChecks.holder(request.getAcquiredBy());
     return releaseBatch(scope, holder, 0, 0, registry.deadline())
         .thenApply(released -> ReleaseHolderResponse.newBuilder().setReleased(released).build());
   }
@@ -105,7 +108,8 @@ final class LeaseChanges {
   }
 
   CompletableFuture<OpenSessionResponse> open(CallScope scope, OpenSessionRequest request) {
-    return change(scope, Command.newBuilder().setOpenSession(LeaseRequests.open(request, limits)))
+    return change(
+            scope, Command.newBuilder().setOpenSession(LeaseRequestChecks.open(request, limits)))
         .thenApply(
             outcome ->
                 OpenSessionResponse.newBuilder()
@@ -114,7 +118,7 @@ final class LeaseChanges {
   }
 
   CompletableFuture<KeepSessionResponse> keep(CallScope scope, KeepSessionRequest request) {
-    String id = Fields.id("session_id", request.getSessionId());
+    String id = FieldChecks.id("session_id", request.getSessionId());
     return change(
             scope, Command.newBuilder().setKeepSession(KeepSession.newBuilder().setSessionId(id)))
         .thenApply(
@@ -125,7 +129,7 @@ final class LeaseChanges {
   }
 
   CompletableFuture<AttachLeasesResponse> attach(CallScope scope, AttachLeasesRequest request) {
-    return change(scope, Command.newBuilder().setAttachLeases(LeaseRequests.attach(request)))
+    return change(scope, Command.newBuilder().setAttachLeases(LeaseRequestChecks.attach(request)))
         .thenApply(
             outcome -> {
               LeasesAttached attached = outcome.getLeasesAttached();
@@ -137,7 +141,7 @@ final class LeaseChanges {
   }
 
   CompletableFuture<CloseSessionResponse> close(CallScope scope, CloseSessionRequest request) {
-    String id = Fields.id("session_id", request.getSessionId());
+    String id = FieldChecks.id("session_id", request.getSessionId());
     return change(
             scope, Command.newBuilder().setCloseSession(CloseSession.newBuilder().setSessionId(id)))
         .thenApply(

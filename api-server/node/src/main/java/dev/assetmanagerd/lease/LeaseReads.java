@@ -1,13 +1,13 @@
 package dev.assetmanagerd.lease;
 
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
-import dev.assetmanagerd.call.Pages;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.lease.LeaseRequests.Needed;
-import dev.assetmanagerd.lease.LeaseRequests.Page;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.lease.LeaseRequestChecks.Needed;
+import dev.assetmanagerd.lease.LeaseRequestChecks.Page;
 import dev.assetmanagerd.lease.v1.FindIdsRequest;
 import dev.assetmanagerd.lease.v1.FindIdsResponse;
 import dev.assetmanagerd.lease.v1.GetLeaseRequest;
@@ -43,7 +43,7 @@ final class LeaseReads {
   }
 
   CompletableFuture<GetLeaseResponse> get(CallScope scope, GetLeaseRequest request) {
-    String id = Fields.id("lease_id", request.getLeaseId());
+    String id = FieldChecks.id("lease_id", request.getLeaseId());
     Deadline deadline = registry.deadline();
     return registry.read(
         scope,
@@ -61,8 +61,9 @@ final class LeaseReads {
   }
 
   CompletableFuture<FindIdsResponse> findIds(CallScope scope, FindIdsRequest request) {
-    String prefix = Fields.id("prefix", request.getPrefix());
-    String suffix = Fields.requiredText("suffix", request.getSuffix(), Fields.MAX_NAME_CHARS);
+    String prefix = FieldChecks.id("prefix", request.getPrefix());
+    String suffix =
+        FieldChecks.requiredText("suffix", request.getSuffix(), FieldChecks.MAX_NAME_CHARS);
     return registry.read(
         scope,
         registry.deadline(),
@@ -73,13 +74,13 @@ final class LeaseReads {
   }
 
   CompletableFuture<ListLeasesResponse> list(CallScope scope, ListLeasesRequest request) {
-    Page<ListLeasesRequest> page = LeaseRequests.list(request);
+    Page<ListLeasesRequest> page = LeaseRequestChecks.list(request);
     LeaseQuery query =
         new LeaseQuery(
-            Fields.orNull(request.getAssetId()),
-            Fields.orNull(request.getAcquiredBy()),
-            Fields.orNull(request.getSessionId()),
-            LeaseRequests.millisOrNull(request.getExpiringWithinSeconds()),
+            FieldChecks.orNull(request.getAssetId()),
+            FieldChecks.orNull(request.getAcquiredBy()),
+            FieldChecks.orNull(request.getSessionId()),
+            LeaseRequestChecks.millisOrNull(request.getExpiringWithinSeconds()),
             page.afterId(),
             page.size() + 1);
     Deadline deadline = registry.deadline();
@@ -94,7 +95,7 @@ final class LeaseReads {
   }
 
   CompletableFuture<ListSessionsResponse> sessions(CallScope scope, ListSessionsRequest request) {
-    Page<ListSessionsRequest> page = LeaseRequests.list(request);
+    Page<ListSessionsRequest> page = LeaseRequestChecks.list(request);
     Deadline deadline = registry.deadline();
     return registry
         .read(scope, deadline, view -> view.leases().sessions(page.afterId(), page.size() + 1))
@@ -122,8 +123,8 @@ final class LeaseReads {
   /** Always a linearizable read, because hosts release leases by its result. */
   CompletableFuture<ReconcileSessionResponse> reconcile(
       CallScope scope, ReconcileSessionRequest request) {
-    String sessionId = Fields.id("session_id", request.getSessionId());
-    Set<Needed> needed = LeaseRequests.running(request);
+    String sessionId = FieldChecks.id("session_id", request.getSessionId());
+    Set<Needed> needed = LeaseRequestChecks.running(request);
     Deadline deadline = registry.deadline();
     return registry.readLinearizable(deadline, view -> difference(needed, leases(view, sessionId)));
   }
@@ -166,23 +167,23 @@ final class LeaseReads {
                         .setAssetId(purpose.assetId())
                         .build())
             .toList();
-    return cutToMessageSize(missing, surplus);
+    return truncateToMessageSize(missing, surplus);
   }
 
-  private static ReconcileSessionResponse cutToMessageSize(
+  private static ReconcileSessionResponse truncateToMessageSize(
       List<Missing> missing, List<Lease> surplus) {
     ReconcileSessionResponse.Builder response = ReconcileSessionResponse.newBuilder();
     long bytes = 0;
     for (Missing each : missing) {
       bytes += each.getSerializedSize();
-      if (bytes > Pages.MAX_BYTES) {
+      if (bytes > PageLimits.MAX_BYTES) {
         return response.setMore(true).build();
       }
       response.addMissing(each);
     }
     for (Lease each : surplus) {
       bytes += each.getSerializedSize();
-      if (bytes > Pages.MAX_BYTES) {
+      if (bytes > PageLimits.MAX_BYTES) {
         return response.setMore(true).build();
       }
       response.addSurplus(each);

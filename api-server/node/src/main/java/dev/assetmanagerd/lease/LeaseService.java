@@ -1,7 +1,7 @@
 package dev.assetmanagerd.lease;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
 import dev.assetmanagerd.lease.v1.AcquireLeasesResponse;
 import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
@@ -27,6 +27,7 @@ import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.lease.v1.ReleaseHolderResponse;
 import dev.assetmanagerd.lease.v1.RenewLeasesRequest;
 import dev.assetmanagerd.lease.v1.RenewLeasesResponse;
+import dev.assetmanagerd.settings.LeaseLimits;
 import io.grpc.stub.StreamObserver;
 
 /** The calls of the lease service. No call blocks a thread while it waits. */
@@ -42,69 +43,69 @@ public final class LeaseService implements LeaseServiceGrpc.AsyncService {
   @Override
   public void acquireLeases(
       AcquireLeasesRequest request, StreamObserver<AcquireLeasesResponse> response) {
-    Answers.answer(request, response, changes::acquire);
+    UnaryResponses.answer(request, response, changes::acquire);
   }
 
   @Override
   public void renewLeases(
       RenewLeasesRequest request, StreamObserver<RenewLeasesResponse> response) {
-    Answers.answer(request, response, changes::renew);
+    UnaryResponses.answer(request, response, changes::renew);
   }
 
   @Override
   public void getLease(GetLeaseRequest request, StreamObserver<GetLeaseResponse> response) {
-    Answers.answer(request, response, reads::get);
+    UnaryResponses.answer(request, response, reads::get);
   }
 
   @Override
   public void listLeases(ListLeasesRequest request, StreamObserver<ListLeasesResponse> response) {
-    Answers.answer(request, response, reads::list);
+    UnaryResponses.answer(request, response, reads::list);
   }
 
   @Override
   public void releaseHolder(
       ReleaseHolderRequest request, StreamObserver<ReleaseHolderResponse> response) {
-    Answers.answer(request, response, changes::releaseHolder);
+    UnaryResponses.answer(request, response, changes::releaseHolder);
   }
 
   @Override
   public void openSession(
       OpenSessionRequest request, StreamObserver<OpenSessionResponse> response) {
-    Answers.answer(request, response, changes::open);
+    UnaryResponses.answer(request, response, changes::open);
   }
 
   @Override
   public void keepSession(
       KeepSessionRequest request, StreamObserver<KeepSessionResponse> response) {
-    Answers.answer(request, response, changes::keep);
+    UnaryResponses.answer(request, response, changes::keep);
   }
 
   @Override
   public void attachLeases(
       AttachLeasesRequest request, StreamObserver<AttachLeasesResponse> response) {
-    Answers.answer(request, response, changes::attach);
+    UnaryResponses.answer(request, response, changes::attach);
   }
 
   @Override
   public void reconcileSession(
       ReconcileSessionRequest request, StreamObserver<ReconcileSessionResponse> response) {
-    Answers.answer(request, response, reads::reconcile);
+    UnaryResponses.answer(request, response, reads::reconcile);
   }
 
   @Override
   public void closeSession(
       CloseSessionRequest request, StreamObserver<CloseSessionResponse> response) {
-    Answers.answer(request, response, changes::close);
+    UnaryResponses.answer(request, response, changes::close);
   }
 
   @Override
   public void listSessions(
       ListSessionsRequest request, StreamObserver<ListSessionsResponse> response) {
-    Answers.answer(request, response, reads::sessions);
+    UnaryResponses.answer(request, response, reads::sessions);
   }
 
   @Override
   public void findIds(FindIdsRequest request, StreamObserver<FindIdsResponse> response) {
-    Answers.answer(request, response, reads::findIds);
+    UnaryResponses.answer(request, response, reads::findIds);
   }
 }

@@ -1,14 +1,14 @@
 package dev.assetmanagerd.move;
 
-import dev.assetmanagerd.registry.table.StoreRows;
-import dev.assetmanagerd.storage.blob.BlobCompanion;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import java.io.IOException;
@@ -34,7 +34,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
             .map(Sha256::new)
             .or(() -> Sha256.ofLocation(location));
     if (!Sha256.isLocationOfAny(location)) {
-      for (String companion : BlobCompanion.candidates(location)) {
+      for (String companion : BlobSidecar.candidates(location)) {
         var unused = copyFile(companion, Optional.empty(), secret);
       }
     }
@@ -54,7 +54,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     if (stat.get().sizeBytes() > maxBytes) {
       throw new IOException("it " + tooLarge(stat.get().sizeBytes(), maxBytes));
     }
-    try (Spool spool = Spool.open(target, nodeId, maxBytes, Runnable::run);
+    try (UploadSpool spool = UploadSpool.open(target, nodeId, maxBytes, Runnable::run);
         ReadableByteChannel bytes = source.open(location, 0)) {
       if (SparseChannel.copy(bytes, Long.MAX_VALUE, spool) != stat.get().sizeBytes()) {
         throw new IOException("the blob's size changed while it was read");
@@ -104,7 +104,7 @@ record BlobCopier(BlobStore source, BlobStore target, long maxBytes, String node
     }
     if (taken && target.localFile(location).isPresent()) {
       // A directory would keep any file of the right size.
-      var unused = target.setAside(target.stat(location).orElseThrow());
+      var unused = target.quarantine(target.stat(location).orElseThrow());
     }
     target.put(file.path(), location, file.digest(), file.sizeBytes());
   }

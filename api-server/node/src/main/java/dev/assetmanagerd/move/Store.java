@@ -1,11 +1,11 @@
 package dev.assetmanagerd.move;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.DirectUploads;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
@@ -23,7 +23,7 @@ public record Store(
     StorageBackend backend,
     long maxBytes,
     BlobStore blobs,
-    BlobParts parts,
+    UploadPartStore parts,
     Optional<DirectUploads> direct,
     Supplier<Optional<String>> hanging) {
   /** The file by which nodes recognise the target of a move, whatever its path or address. */
@@ -36,7 +36,7 @@ public record Store(
   }
 
   void mark(String moveId, String nodeId) throws IOException {
-    try (Spool spool = Spool.open(blobs, nodeId, Long.MAX_VALUE, Runnable::run)) {
+    try (UploadSpool spool = UploadSpool.open(blobs, nodeId, Long.MAX_VALUE, Runnable::run)) {
       spool.write(
           StandardCharsets.UTF_8.encode(
               "Nodes recognise their store by this file's name. Keep it.\n"));

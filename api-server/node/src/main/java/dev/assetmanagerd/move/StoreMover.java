@@ -2,15 +2,15 @@ package dev.assetmanagerd.move;
 
 import com.google.common.base.Ticker;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveStore;
-import dev.assetmanagerd.recovery.Handover;
-import dev.assetmanagerd.recovery.VmNotes;
-import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.recovery.RecoveryRecordMover;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.text.FileText;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -35,20 +35,25 @@ final class StoreMover implements LeaderJob {
   /** Stands for the recovery records among the locations that have failed. */
   private static final String RECORDS = ".notes";
 
-  final Handover handover;
+  final RecoveryRecordMover handover;
   private final NodeContext node;
   private final RegistryAccess registry;
-  private final Stores stores;
+  private final StoreSelector stores;
   private final MemberStatuses members;
   private final BlobCopier copier;
   private final ExecutorService threads;
 
   /** Blobs rest while they are here. */
-  private final RecentFailures failures = new RecentFailures(RETRY, Ticker.systemTicker());
+  private final RecentCopyFailures failures = new RecentCopyFailures(RETRY, Ticker.systemTicker());
 
   StoreMover(
-      NodeContext node, Stores stores, Store target, MemberStatuses members, VmNotes records) {
-    this.handover = new Handover(records, stores.configured.blobs(), target.blobs(), target.name());
+      NodeContext node,
+      StoreSelector stores,
+      Store target,
+      MemberStatuses members,
+      RecoveryRecordWriter records) {
+    this.handover =
+        new RecoveryRecordMover(records, stores.configured.blobs(), target.blobs(), target.name());
     this.node = node;
     this.registry = node.registry();
     this.stores = stores;

@@ -1,20 +1,20 @@
 package dev.assetmanagerd.move;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MoveStore;
 import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.recovery.Handover;
+import dev.assetmanagerd.recovery.RecoveryRecordMover;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.StoreOwnership;
-import dev.assetmanagerd.recovery.VmNotes;
-import dev.assetmanagerd.registry.table.StoreRows;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
 import dev.assetmanagerd.store.v1.BeginMoveRequest;
@@ -35,7 +35,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
 
   private final String nodeId;
   private final RegistryAccess registry;
-  private final Stores stores;
+  private final StoreSelector stores;
   private final StoreOwnership ownership;
   private final MemberStatuses members;
   private final Optional<StoreMover> mover;
@@ -43,10 +43,10 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
   /** Also starts the leader's job, if the node has a next store. */
   public StoreService(
       NodeContext node,
-      Stores stores,
-      CurrentStore blobs,
+      StoreSelector stores,
+      SwitchingBlobStore blobs,
       MemberStatuses members,
-      VmNotes records) {
+      RecoveryRecordWriter records) {
     this.nodeId = node.nodeId();
     this.registry = node.registry();
     this.stores = stores;
@@ -56,7 +56,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     if (mover.isPresent()) {
       blobs.copyNewBlobsWith(mover.get());
       records.copyNewRecordsWith(mover.get().handover::copyNew);
-      node.leaderJob("store-mover", Schedule.every(Duration.ofSeconds(1)))
+      node.leaderJob("store-mover", JobSchedule.every(Duration.ofSeconds(1)))
           .interruptAtClose()
           .start(mover.get());
     }
@@ -64,7 +64,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
 
   @Override
   public void beginMove(BeginMoveRequest request, StreamObserver<StoreStatus> response) {
-    Answers.answerBlocking(response, () -> begin(request));
+    UnaryResponses.answerBlocking(response, () -> begin(request));
   }
 
   private StoreStatus begin(BeginMoveRequest request) throws IOException {
@@ -126,7 +126,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
 
   @Override
   public void abortMove(AbortMoveRequest request, StreamObserver<StoreStatus> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           synchronized (stores.ending) {
@@ -134,7 +134,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
             if (state.hasRunning()) {
               // After a restore, the pointer means that the lost cluster has finished this move.
               if (ownership.refusal().isEmpty()) {
-                Handover.removePointer(stores.configured.blobs(), state.getMoveId());
+                RecoveryRecordMover.removePointer(stores.configured.blobs(), state.getMoveId());
               }
               propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
             }
@@ -145,7 +145,7 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
 
   @Override
   public void getStore(GetStoreRequest request, StreamObserver<StoreStatus> response) {
-    Answers.answerBlocking(response, this::status);
+    UnaryResponses.answerBlocking(response, this::status);
   }
 
   private StoreState state() {

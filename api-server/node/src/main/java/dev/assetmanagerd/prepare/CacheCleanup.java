@@ -1,12 +1,12 @@
 package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.EvictionAdvisor;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
-import dev.assetmanagerd.storage.cache.SpareFiles;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Deletes the cache's files of purged assets, and tells the cache what goes first when it lacks
  * space: files of deleted assets, and ready copies on its disk. Thread-safe.
  */
-public final class CacheCleanup implements SpareFiles, AutoCloseable {
+public final class CacheCleanup implements EvictionAdvisor, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CacheCleanup.class);
   private static final Duration INTERVAL = Duration.ofSeconds(5);
 

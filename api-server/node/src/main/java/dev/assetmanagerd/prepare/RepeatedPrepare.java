@@ -2,9 +2,9 @@ package dev.assetmanagerd.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.Outcome;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.pull;
 
 import com.google.common.base.CharMatcher;
 import com.google.common.base.Splitter;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.text.FileText;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -6,7 +6,7 @@ import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.annotations.SerializedName;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -32,7 +32,7 @@ final class CredentialHelper {
    *
    * @param allowed names of helpers, or paths of their programs
    */
-  static Login ask(String name, List<String> allowed, String registry) {
+  static ContainerRegistryLogin ask(String name, List<String> allowed, String registry) {
     String about = "the credential helper " + ApiErrors.quoted(name);
     Optional<String> program =
         allowed.stream()
@@ -40,7 +40,7 @@ final class CredentialHelper {
             .filter(entry -> entry.substring(entry.lastIndexOf('/') + 1).equals(PREFIX + name))
             .findFirst();
     if (program.isEmpty()) {
-      return Login.anonymous(about + " is not in REGISTRY_CREDENTIAL_HELPERS");
+      return ContainerRegistryLogin.anonymous(about + " is not in REGISTRY_CREDENTIAL_HELPERS");
     }
     try {
       Answer answer =
@@ -56,16 +56,18 @@ final class CredentialHelper {
           || answer.user() == null
           || answer.secret() == null
           || answer.secret().isEmpty()) {
-        return Login.anonymous(about + " has no login for " + registry);
+        return ContainerRegistryLogin.anonymous(about + " has no login for " + registry);
       }
       String advice = "check the name, and the login from " + about;
       return answer.user().equals("<token>")
-          ? new Login("", answer.secret(), "", advice)
-          : new Login(Login.basic(answer.user(), answer.secret()), "", "", advice);
+          ? new ContainerRegistryLogin("", answer.secret(), "", advice)
+          : new ContainerRegistryLogin(
+              ContainerRegistryLogin.basic(answer.user(), answer.secret()), "", "", advice);
     } catch (JsonParseException e) {
-      return Login.anonymous(about + " has not printed JSON");
+      return ContainerRegistryLogin.anonymous(about + " has not printed JSON");
     } catch (IOException e) {
-      return Login.anonymous(about + " gave no login for " + registry + ": " + e.getMessage());
+      return ContainerRegistryLogin.anonymous(
+          about + " gave no login for " + registry + ": " + e.getMessage());
     }
   }
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.pull;
 import com.google.common.base.Strings;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,14 +29,17 @@ record DockerConfig(
       @Nullable String password,
       @Nullable String identitytoken,
       @Nullable String registrytoken) {
-    Login login() {
-      String basic = username == null || password == null ? "" : Login.basic(username, password);
+    ContainerRegistryLogin login() {
+      String basic =
+          username == null || password == null
+              ? ""
+              : ContainerRegistryLogin.basic(username, password);
       if (auth != null && !auth.isBlank()) {
         basic =
             Base64.getEncoder()
                 .encodeToString(Base64.getDecoder().decode(auth.replaceAll("\\s", "")));
       }
-      return new Login(
+      return new ContainerRegistryLogin(
           basic,
           Strings.nullToEmpty(identitytoken),
           Strings.nullToEmpty(registrytoken),
@@ -49,7 +52,8 @@ record DockerConfig(
    *
    * @param helpers those that may run
    */
-  static Login find(Path file, List<String> helpers, String registry, String repository) {
+  static ContainerRegistryLogin find(
+      Path file, List<String> helpers, String registry, String repository) {
     try {
       DockerConfig config =
           new Gson().fromJson(FileText.decode(Files.readAllBytes(file)), DockerConfig.class);
@@ -75,9 +79,9 @@ record DockerConfig(
     }
   }
 
-  private Login find(List<String> helpers, String registry, String name) {
+  private ContainerRegistryLogin find(List<String> helpers, String registry, String name) {
     String helper = matching(credHelpers, name).findFirst().orElse(Strings.nullToEmpty(credsStore));
-    Login helped =
+    ContainerRegistryLogin helped =
         helper.isEmpty() ? missing(registry) : CredentialHelper.ask(helper, helpers, registry);
     return Stream.concat(Stream.of(helped), matching(auths, name).map(Auth::login))
         .filter(login -> !login.secrets().isEmpty())
@@ -85,8 +89,8 @@ record DockerConfig(
         .orElse(helped);
   }
 
-  static Login missing(String registry) {
-    return Login.anonymous(
+  static ContainerRegistryLogin missing(String registry) {
+    return ContainerRegistryLogin.anonymous(
         "check the name, or add a login for " + registry + " to REGISTRY_AUTH_FILE");
   }
 

@@ -3,12 +3,12 @@ package dev.assetmanagerd.pull;
 import dev.assetmanagerd.archive.BadImageException;
 import dev.assetmanagerd.archive.TarIndex;
 import dev.assetmanagerd.archive.TarReader;
-import dev.assetmanagerd.oci.ImageLayout;
+import dev.assetmanagerd.oci.ImageSourceErrors;
+import dev.assetmanagerd.oci.LocalContainerImage;
 import dev.assetmanagerd.oci.Manifest;
 import dev.assetmanagerd.oci.Manifest.Descriptor;
+import dev.assetmanagerd.oci.OciImageLayout;
 import dev.assetmanagerd.oci.Platform;
-import dev.assetmanagerd.oci.SavedImage;
-import dev.assetmanagerd.oci.SourceErrors;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,13 +24,13 @@ final class ImageArchive extends ImageSource {
 
   private static final String FIRST = "first";
 
-  private final SavedImage image;
+  private final LocalContainerImage image;
 
   ImageArchive(Path file) throws IOException {
     try {
-      this.image = new ImageLayout(TarIndex.of(file, TarReader.Limits.NODE), "").choose("");
+      this.image = new OciImageLayout(TarIndex.of(file, TarReader.Limits.NODE), "").choose("");
     } catch (BadImageException e) {
-      throw SourceErrors.unusable("the archive is refused: " + e.getMessage());
+      throw ImageSourceErrors.unusable("the archive is refused: " + e.getMessage());
     }
   }
 

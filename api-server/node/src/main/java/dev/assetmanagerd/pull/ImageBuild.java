@@ -12,18 +12,19 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.archive.BadImageException;
-import dev.assetmanagerd.asset.AssetContents;
+import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.oci.Manifest;
 import dev.assetmanagerd.oci.Manifest.Descriptor;
 import dev.assetmanagerd.oci.Platform;
+import dev.assetmanagerd.rootfs.ContainerLayerExtractor;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.rootfs.FileTree;
 import dev.assetmanagerd.rootfs.GuestFiles;
 import dev.assetmanagerd.rootfs.GuestInit;
-import dev.assetmanagerd.rootfs.Layers;
+import dev.assetmanagerd.settings.PullSettings;
 import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -54,7 +55,7 @@ final class ImageBuild {
   private static final int MAX_METADATA_BYTES = 128 << 10;
 
   private final PullSettings settings;
-  private final PullTarget target;
+  private final PullClusterAccess target;
   private final PullAssetRequest request;
   private final String digest;
   private final Optional<Asset> overlay;
@@ -65,7 +66,8 @@ final class ImageBuild {
   /**
    * @param digest of the image's manifest
    */
-  ImageBuild(PullSettings settings, PullTarget target, PullAssetRequest request, String digest) {
+  ImageBuild(
+      PullSettings settings, PullClusterAccess target, PullAssetRequest request, String digest) {
     this.settings = settings;
     this.target = target;
     this.request = request;
@@ -113,7 +115,8 @@ final class ImageBuild {
   }
 
   /** Fetches the layers, and stores the result. */
-  Asset run(ImageSource registry, UploadAssetMetadata metadata, Meter meter) throws IOException {
+  Asset run(ImageSource registry, UploadAssetMetadata metadata, PullProgressMeter meter)
+      throws IOException {
     Optional<String> missing = Ext4Writer.problem();
     if (missing.isPresent()) {
       throw ApiErrors.failedPrecondition(missing.get());
@@ -129,14 +132,14 @@ final class ImageBuild {
     checkPlatform(config.platform());
     byte[] busybox =
         request.getInit()
-            ? Busybox.find(
+            ? BusyboxFinder.find(
                 config.platform(), busyboxes, request.getBusybox().isEmpty(), target, warnings)
             : null;
     Path directory = Files.createTempDirectory(Files.createDirectories(settings.directory()), "");
     try {
       FileTree tree = new FileTree(directory, settings.maxBytes(), settings.maxFiles());
       GuestFiles guest = new GuestFiles(tree);
-      Layers layers = new Layers(tree);
+      ContainerLayerExtractor layers = new ContainerLayerExtractor(tree);
       addLayers(registry, manifest.checkedLayers(), layers, meter);
       boolean containerDisk = guest.isContainerDisk();
       if (containerDisk && busybox != null && config.program().arguments().isEmpty()) {
@@ -147,7 +150,7 @@ final class ImageBuild {
         String part = "overlay " + overlay.get().getId();
         add(
             part,
-            new Fetched(
+            new VerifiedDownloadStream(
                 target.open(overlay.get()), "the " + part, overlay.get().getChecksum(), -1, meter),
             layers::addOverlay);
       }
@@ -161,7 +164,7 @@ final class ImageBuild {
       }
       ByteString companion =
           metadataJson(config, guest.init(), containerDisk, Ext4Writer.version(directory));
-      AssetContents.builderWarning(Optional.of(companion))
+      AssetContentDetector.builderWarning(Optional.of(companion))
           .ifPresent(warning -> log.warn("{}: {}", request.getSource(), warning));
       meter.begin("writing the file system");
       Path file =
@@ -197,7 +200,7 @@ final class ImageBuild {
     if (wanted.runs(offered)) {
       return;
     }
-    boolean automatic = Pulls.isAutomatic(request);
+    boolean automatic = PullRunner.isAutomatic(request);
     String problem =
         "the image is made for %s, not for %s; %s"
             .formatted(
@@ -211,12 +214,16 @@ final class ImageBuild {
   }
 
   private static void addLayers(
-      ImageSource registry, List<Descriptor> blobs, Layers layers, Meter meter) throws IOException {
+      ImageSource registry,
+      List<Descriptor> blobs,
+      ContainerLayerExtractor layers,
+      PullProgressMeter meter)
+      throws IOException {
     meter.expect(blobs.stream().mapToLong(Descriptor::size).sum(), 70);
     for (int i = 0; i < blobs.size(); i++) {
       String part = "layer %d of %d".formatted(i + 1, blobs.size());
       meter.begin("fetching " + part);
-      Fetched layer = registry.open(blobs.get(i), meter);
+      VerifiedDownloadStream layer = registry.open(blobs.get(i), meter);
       add(
           part,
           layer,
@@ -234,7 +241,8 @@ final class ImageBuild {
     void add(InputStream tar) throws IOException;
   }
 
-  private static void add(String part, Fetched archive, Archives tree) throws IOException {
+  private static void add(String part, VerifiedDownloadStream archive, Archives tree)
+      throws IOException {
     try (archive;
         InputStream tar = archive.unpacked()) {
       try {

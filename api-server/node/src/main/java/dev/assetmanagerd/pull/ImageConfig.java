@@ -1,7 +1,7 @@
 package dev.assetmanagerd.pull;
 
 import dev.assetmanagerd.oci.Platform;
-import dev.assetmanagerd.rootfs.Program;
+import dev.assetmanagerd.rootfs.ContainerEntrypoint;
 import org.jspecify.annotations.Nullable;
 
 /** The configuration of a container image, as far as it is needed. Gson fills it. */
@@ -9,12 +9,12 @@ record ImageConfig(
     @Nullable String os,
     @Nullable String architecture,
     @Nullable String variant,
-    @Nullable Program config) {
+    @Nullable ContainerEntrypoint config) {
   Platform platform() {
     return new Platform(os, architecture, variant);
   }
 
-  Program program() {
-    return config == null ? Program.NONE : config;
+  ContainerEntrypoint program() {
+    return config == null ? ContainerEntrypoint.NONE : config;
   }
 }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.pull;
 
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.oci.Manifest;
 import java.util.Locale;
 import java.util.Set;

@@ -6,20 +6,20 @@ import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
-import dev.assetmanagerd.asset.AssetContents;
+import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.asset.AssetRequests;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.build.BuildListing;
-import dev.assetmanagerd.build.Builds;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.build.BuildListService;
+import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Canonical;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.CanonicalEncoding;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
-import dev.assetmanagerd.fleet.Fleet;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.GetPullRequest;
 import dev.assetmanagerd.image.v1.GetPullResponse;
@@ -32,7 +32,7 @@ import dev.assetmanagerd.image.v1.PullWithLoginRequest;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import io.grpc.stub.StreamObserver;
 import java.util.Locale;
@@ -42,20 +42,20 @@ import java.util.Optional;
 public record ImageService(
     RegistryAccess registry,
     AssetSettings assets,
-    Builds builds,
-    Pulls pulls,
-    AssetContents contents,
-    Fleet fleet)
+    BuildWaiter builds,
+    PullRunner pulls,
+    AssetContentDetector contents,
+    FleetPrefetcher fleet)
     implements ImageServiceGrpc.AsyncService {
   private static final int MAX_PASSWORD_CHARS = 16 << 10;
 
   @Override
   public void pullAsset(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () ->
             PullAssetResponse.newBuilder()
-                .setPull(BuildListing.shown(request(checked(request), Optional.empty())))
+                .setPull(BuildListService.shown(request(checked(request), Optional.empty())))
                 .build());
   }
 
@@ -67,7 +67,7 @@ public record ImageService(
   @Override
   public void startPullWithLogin(
       PullWithLoginRequest request, StreamObserver<PullAssetResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           // The log gets a digest of what is asked for, from which a password could be guessed.
@@ -79,7 +79,8 @@ public record ImageService(
           }
           allowed(
               "source", "https://" + ImageReference.parse("source", pull.getSource()).host() + "/");
-          if (Fields.requiredText("username", request.getUsername(), Fields.MAX_NAME_CHARS)
+          if (FieldChecks.requiredText(
+                      "username", request.getUsername(), FieldChecks.MAX_NAME_CHARS)
                   .contains(":")
               || request.getPassword().isEmpty()
               || request.getPassword().length() > MAX_PASSWORD_CHARS) {
@@ -89,21 +90,21 @@ public record ImageService(
                     + MAX_PASSWORD_CHARS
                     + " characters");
           }
-          Login login =
-              new Login(
-                  Login.basic(request.getUsername(), request.getPassword()),
+          ContainerRegistryLogin login =
+              new ContainerRegistryLogin(
+                  ContainerRegistryLogin.basic(request.getUsername(), request.getPassword()),
                   "",
                   "",
                   "check the name, and your login");
           return PullAssetResponse.newBuilder()
               .setPull(
-                  BuildListing.shown(
+                  BuildListService.shown(
                       request(pull.toBuilder().setOwnLogin(true).build(), Optional.of(login))))
               .build();
         });
   }
 
-  private Build request(PullAssetRequest request, Optional<Login> login) {
+  private Build request(PullAssetRequest request, Optional<ContainerRegistryLogin> login) {
     // Who asks does not matter, so a colleague's repeated command finds the same asset.
     PullAssetRequest.Builder same = request.toBuilder();
     same.getMetadataBuilder().clearCreatedBy();
@@ -116,7 +117,7 @@ public record ImageService(
       ImageArchive.idIn(request.getSource())
           .ifPresent(id -> same.setSource(ImageArchive.SCHEME + archive(id).getChecksum()));
     }
-    String key = Hashing.sha256().hashBytes(Canonical.bytes(same.build())).toString();
+    String key = Hashing.sha256().hashBytes(CanonicalEncoding.bytes(same.build())).toString();
     if (!repeated) {
       var unused =
           registry.readLinearizableAndWait(registry.deadline(), view -> check(view, request, key));
@@ -125,7 +126,9 @@ public record ImageService(
 
     return registry
         .proposeAndWait(
-            scope, scope.keyed(Pulls.order(key, request, builds.timeout())), registry.deadline())
+            scope,
+            scope.keyed(PullRunner.order(key, request, builds.timeout())),
+            registry.deadline())
         .getBuildRequested()
         .getBuild();
   }
@@ -144,23 +147,23 @@ public record ImageService(
 
   /** Refuses now what would fail after the download. */
   private static boolean check(RegistryView view, PullAssetRequest request, String key) {
-    if ((request.getInit() || request.hasWarm()) && !view.has(Feature.PULL_OPTIONS)) {
+    if ((request.getInit() || request.hasWarm()) && !view.has(FormatFeature.PULL_OPTIONS)) {
       throw ApiErrors.failedPrecondition(
           "%s: needs format level %d; when all nodes are upgraded, run `cluster upgrade`"
-              .formatted(request.getInit() ? "init" : "warm", Feature.PULL_OPTIONS.level()));
+              .formatted(request.getInit() ? "init" : "warm", FormatFeature.PULL_OPTIONS.level()));
     }
     if ((request.getOwnLogin() || ImageArchive.idIn(request.getSource()).isPresent())
-        && !view.has(Feature.VMS)) {
+        && !view.has(FormatFeature.VMS)) {
       throw ApiErrors.failedPrecondition(
           "image archives and container registry logins need format level %d; when all nodes are upgraded, run `cluster upgrade`"
-              .formatted(Feature.VMS.level()));
+              .formatted(FormatFeature.VMS.level()));
     }
     if (!request.getBusybox().isEmpty()) {
       var unused = AssetReads.found(view, "busybox", request.getBusybox());
     }
     String id = request.getMetadata().getId();
     if (view.asset(id)
-        .filter(asset -> !asset.getBuildId().equals(Builds.pullId(key)))
+        .filter(asset -> !asset.getBuildId().equals(BuildWaiter.pullId(key)))
         .isPresent()) {
       throw ApiErrors.alreadyExists(
           "metadata.id: asset "
@@ -170,10 +173,10 @@ public record ImageService(
     if (!request.getOverlay().isEmpty() && !request.getOverlay().equals(ImageBuild.NO_OVERLAY)) {
       var unused = AssetReads.found(view, "overlay", request.getOverlay());
     }
-    if (view.builds().countUnfinished() >= Builds.MAX_UNFINISHED) {
+    if (view.builds().countUnfinished() >= BuildWaiter.MAX_UNFINISHED) {
       throw ApiErrors.resourceExhausted(
           "source: "
-              + Builds.MAX_UNFINISHED
+              + BuildWaiter.MAX_UNFINISHED
               + " builds and pulls are unfinished already, which is the limit, so try again"
               + " later; nothing was changed");
     }
@@ -181,7 +184,8 @@ public record ImageService(
   }
 
   private PullAssetRequest checked(PullAssetRequest given) {
-    String source = Fields.requiredText("source", given.getSource(), Fields.MAX_LOCATION_CHARS);
+    String source =
+        FieldChecks.requiredText("source", given.getSource(), FieldChecks.MAX_LOCATION_CHARS);
     String checksum =
         given.getChecksum().strip().toLowerCase(Locale.ROOT).replaceFirst("^sha(256|512):", "");
     if (!checksum.matches("([0-9a-f]{64}){0,2}")) {
@@ -194,7 +198,7 @@ public record ImageService(
       throw ApiErrors.invalid("own_login", "must be left out; call StartPullWithLogin");
     }
     if (ImageArchive.idIn(source).isPresent()) {
-      Fields.id("source", ImageArchive.idIn(source).get());
+      FieldChecks.id("source", ImageArchive.idIn(source).get());
       checkImage(request);
     } else if (ImageReference.isImage(source)) {
       ImageReference image = ImageReference.parse("source", source);
@@ -220,7 +224,7 @@ public record ImageService(
           fleet.selector("warm.hosts", ChannelService.warmMove(request.getWarm()).getWarmHosts());
     }
     if (!request.getChannel().isEmpty()) {
-      Fields.channel("channel", request.getChannel());
+      FieldChecks.channel("channel", request.getChannel());
       if (!Caller.current().roles().contains(Role.OPERATOR)) {
         throw ApiErrors.permissionDenied("channel: moving a channel needs the role operator");
       }
@@ -236,7 +240,7 @@ public record ImageService(
           "metadata", "has size_bytes, build_id or source_image, which the pull sets");
     }
     var unused =
-        AssetRequests.upload(
+        AssetRequestChecks.upload(
             metadata.toBuilder()
                 .setName(metadata.getName().isEmpty() ? "pull" : metadata.getName())
                 .setTypeValue(
@@ -255,9 +259,9 @@ public record ImageService(
       var unused = Platform.parse("platform", request.getPlatform());
     }
     if (!request.getOverlay().isEmpty()) {
-      Fields.idOrChannel("overlay", request.getOverlay());
+      FieldChecks.idOrChannel("overlay", request.getOverlay());
     }
-    Fields.size("free_bytes", request.getFreeBytes(), assets.maxBytes());
+    FieldChecks.size("free_bytes", request.getFreeBytes(), assets.maxBytes());
   }
 
   private void checkUrl(PullAssetRequest request) {
@@ -293,7 +297,7 @@ public record ImageService(
 
   @Override
   public void getPull(GetPullRequest request, StreamObserver<GetPullResponse> response) {
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -306,7 +310,7 @@ public record ImageService(
                         .map(
                             build ->
                                 GetPullResponse.newBuilder()
-                                    .setPull(BuildListing.shown(build))
+                                    .setPull(BuildListService.shown(build))
                                     .build())
                         .orElseThrow(
                             () ->
@@ -318,7 +322,8 @@ public record ImageService(
   @Override
   public void inspectAsset(
       InspectAssetRequest request, StreamObserver<InspectAssetResponse> response) {
-    Answers.answerBlocking(response, () -> inspect(Fields.idOrChannel("id", request.getId())));
+    UnaryResponses.answerBlocking(
+        response, () -> inspect(FieldChecks.idOrChannel("id", request.getId())));
   }
 
   private InspectAssetResponse inspect(String reference) {
@@ -331,7 +336,7 @@ public record ImageService(
             .problem(asset.getType(), asset.getSizeBytes())
             .or(
                 () ->
-                    AssetContents.builderWarning(
+                    AssetContentDetector.builderWarning(
                         registry.readLocal(view -> view.metadata(asset.getId()))));
     return InspectAssetResponse.newBuilder()
         .setFormat(content.format().id())

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.pull;
 
 import com.google.common.hash.Hashing;
+import dev.assetmanagerd.oci.ImageSourceErrors;
 import dev.assetmanagerd.oci.Manifest;
 import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.oci.RegistryJson;
-import dev.assetmanagerd.oci.SourceErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.HashMap;
@@ -43,7 +43,7 @@ abstract class ImageSource {
         return digest;
       }
     }
-    throw SourceErrors.unusable(
+    throw ImageSourceErrors.unusable(
         "more than " + Manifest.MAX_INDEXES + " indexes lead to its manifest");
   }
 
@@ -63,15 +63,16 @@ abstract class ImageSource {
             ? "sha512:" + Hashing.sha512().hashBytes(bytes)
             : "sha256:" + Hashing.sha256().hashBytes(bytes);
     if (version.contains(":") && !version.equals(digest)) {
-      throw SourceErrors.damaged("the manifest " + version + " has the digest " + digest);
+      throw ImageSourceErrors.damaged("the manifest " + version + " has the digest " + digest);
     }
     manifests.put(digest, RegistryJson.parse(bytes, Manifest.class));
     return digest;
   }
 
   /** Opens a blob, whose digest is checked at its end. */
-  Fetched open(Manifest.Descriptor blob, Meter meter) throws IOException {
-    return new Fetched(
+  VerifiedDownloadStream open(Manifest.Descriptor blob, PullProgressMeter meter)
+      throws IOException {
+    return new VerifiedDownloadStream(
         openBlob(blob),
         "the blob " + blob.digest(),
         blob.digest().replaceFirst(".*:", ""),
@@ -79,7 +80,7 @@ abstract class ImageSource {
         meter);
   }
 
-  ImageConfig config(Manifest.Descriptor blob, Meter meter) throws IOException {
+  ImageConfig config(Manifest.Descriptor blob, PullProgressMeter meter) throws IOException {
     try (InputStream in = open(blob, meter)) {
       return RegistryJson.parse(RegistryJson.read(in), ImageConfig.class);
     }

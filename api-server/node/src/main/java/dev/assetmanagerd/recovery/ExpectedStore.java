@@ -31,7 +31,7 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
 
   /** The former marker counts from a restore until the end of the recovery. */
   static List<String> markersOf(RegistryView view) {
-    StoreOwner owner = view.notes().owner().orElse(StoreOwner.getDefaultInstance());
+    StoreOwner owner = view.recoveryRecords().owner().orElse(StoreOwner.getDefaultInstance());
     boolean takingOver = owner.getMarker().isEmpty() || owner.getRecovering();
     return Stream.of(owner.getMarker(), takingOver ? owner.getFormerMarker() : "")
         .filter(marker -> !marker.isEmpty())
@@ -40,7 +40,7 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
 
   /** Says why a store is not the expected one; empty if it is. Only reads the store. */
   public Optional<String> mismatch(BlobStore store) throws IOException {
-    Markers found = Markers.read(store.files());
+    StoreOwnerMarkers found = StoreOwnerMarkers.read(store.files());
     Optional<String> owner = found.owner();
     if (found.hasAny(markers)
         && !found.isVerified()
@@ -50,7 +50,7 @@ public record ExpectedStore(List<String> markers, List<String> blobs) {
           "wrong store: an earlier release has marked it, but it lacks this cluster's blobs."
               + ADVICE
               + "If it has really lost them, "
-              + Markers.FIX);
+              + StoreOwnerMarkers.FIX);
     }
     if (found.hasAny(markers) || ((markers.isEmpty() || owner.isEmpty()) && hasBlobs(store))) {
       return Optional.empty();

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.recovery;
 
-import dev.assetmanagerd.call.Answers;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
 import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
@@ -20,12 +20,12 @@ public record RecoveryService(VmRecovery recovery, Check check)
 
   @Override
   public void recoverVms(RecoverVmsRequest request, StreamObserver<RecoverVmsResponse> response) {
-    Answers.answerBlocking(response, () -> recovery.run(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> recovery.run(CallScope.current(), request));
   }
 
   @Override
   public void checkStore(CheckStoreRequest request, StreamObserver<CheckStoreResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           if (request.getPageToken().isEmpty() && !request.getOnlyDamaged()) {

@@ -3,8 +3,8 @@ package dev.assetmanagerd.recovery;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -205,7 +205,7 @@ public final class StoreIdentity {
   }
 
   /** Also works in a wrong store. */
-  Markers markers() throws IOException {
-    return Markers.read(store.files());
+  StoreOwnerMarkers markers() throws IOException {
+    return StoreOwnerMarkers.read(store.files());
   }
 }

@@ -3,16 +3,16 @@ package dev.assetmanagerd.recovery;
 import com.google.common.base.Stopwatch;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.SetStoreOwner;
 import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import io.grpc.StatusRuntimeException;
@@ -27,14 +27,15 @@ import org.slf4j.LoggerFactory;
  * Decides whether this cluster owns its store. If it does not, the store may have newer VMs than
  * the registry. Then the cluster deletes no blob, and neither resumes nor changes a VM.
  *
- * <p>The decision is recorded in the registry. Each node also polls the {@link Markers}, to answer
- * a {@link Takeover}, and confirms saves only for a short time after its last poll. Thread-safe.
+ * <p>The decision is recorded in the registry. Each node also polls the {@link StoreOwnerMarkers},
+ * to answer a {@link StoreTakeover}, and confirms saves only for a short time after its last poll.
+ * Thread-safe.
  */
 public final class StoreOwnership {
   private static final Logger log = LoggerFactory.getLogger(StoreOwnership.class);
 
   private static final String RESTORED =
-      "the cluster was restored, and its store may have newer VMs; " + Markers.FIX;
+      "the cluster was restored, and its store may have newer VMs; " + StoreOwnerMarkers.FIX;
   private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 
   /** When the markers of a store last agreed with the registry. */
@@ -94,7 +95,7 @@ public final class StoreOwnership {
   private void poll() {
     try {
       Reading begun = new Reading(storeId(), Stopwatch.createStarted());
-      Markers markers = markers();
+      StoreOwnerMarkers markers = markers();
       StoreOwner state = recorded().orElse(null);
       if (state == null) {
         ownFinding = markers.foreign(ownMove());
@@ -102,10 +103,10 @@ public final class StoreOwnership {
           && markers.isOwner(state.getMarker())
           && markers.isVerified()
           && markers.moved(ownMove()).isEmpty()) {
-        if (!markers.startingWith(Markers.TAKEOVER).isEmpty()) {
+        if (!markers.startingWith(StoreOwnerMarkers.TAKEOVER).isEmpty()) {
           registry
               .awaitLinearizable(); // the survivors of a lost majority are not a running cluster
-          Takeover.answer(markers, state);
+          StoreTakeover.answer(markers, state);
         }
         reading = state.getRefusal().isEmpty() ? begun : null;
       } else {
@@ -130,11 +131,11 @@ public final class StoreOwnership {
     return "the cluster \"%s\" of lineage \"%s\"".formatted(clusterId, lineage);
   }
 
-  public NoteFiles notes() throws IOException {
-    return new NoteFiles(store.files());
+  public RecoveryRecordFiles recoveryRecords() throws IOException {
+    return new RecoveryRecordFiles(store.files());
   }
 
-  Markers markers() throws IOException {
+  StoreOwnerMarkers markers() throws IOException {
     return identity.markers();
   }
 
@@ -148,7 +149,7 @@ public final class StoreOwnership {
   }
 
   Optional<StoreOwner> recorded() {
-    return registry.readLocal(view -> view.notes().owner());
+    return registry.readLocal(view -> view.recoveryRecords().owner());
   }
 
   String storeId() {
@@ -200,7 +201,8 @@ public final class StoreOwnership {
             && last.age().elapsed().compareTo(maxAge) < 0
             && last.storeId().equals(storeId());
     boolean decided =
-        registry.readLocal(view -> view.notes().owner().isPresent() || !view.has(Feature.VMS));
+        registry.readLocal(
+            view -> view.recoveryRecords().owner().isPresent() || !view.has(FormatFeature.VMS));
     return fresh && decided ? refusal() : look();
   }
 
@@ -221,7 +223,7 @@ public final class StoreOwnership {
     registry.awaitLinearizable();
     Reading begun = new Reading(storeId(), Stopwatch.createStarted());
     StoreOwner state = recorded().orElse(StoreOwner.getDefaultInstance());
-    Markers markers = markers();
+    StoreOwnerMarkers markers = markers();
     if (!begun.storeId().equals(storeId())) {
       return look();
     }
@@ -232,7 +234,7 @@ public final class StoreOwnership {
           ? adopt(state)
           : identity.mismatch();
     }
-    if (!registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
+    if (!registry.<Boolean>readLocal(view -> view.has(FormatFeature.VMS))) {
       ownFinding = markers.foreign(ownMove());
     } else {
       if (hasMarker(state)) {
@@ -257,7 +259,7 @@ public final class StoreOwnership {
       if (dryRun) {
         return;
       }
-      if (registry.<Boolean>readLocal(view -> view.has(Feature.VMS))) {
+      if (registry.<Boolean>readLocal(view -> view.has(FormatFeature.VMS))) {
         adopt(recorded().orElse(StoreOwner.getDefaultInstance()));
       } else {
         identity.adopted();
@@ -272,14 +274,14 @@ public final class StoreOwnership {
     return look();
   }
 
-  private StoreOwner adoptIfUnused(StoreOwner old, Markers markers) throws IOException {
+  private StoreOwner adoptIfUnused(StoreOwner old, StoreOwnerMarkers markers) throws IOException {
     String why = markers.foreign(ownMove());
     if (why.isEmpty()
         && old.getGeneration() > 0
-        && !registry.<Boolean>readLocal(view -> view.notes().all(1).isEmpty())) {
+        && !registry.<Boolean>readLocal(view -> view.recoveryRecords().all(1).isEmpty())) {
       why =
           "the cluster was restored, but its store has no recovery records. Check the store's path, bucket and prefix. If they are right, "
-              + Markers.FIX;
+              + StoreOwnerMarkers.FIX;
     }
     return record(
         old,
@@ -294,9 +296,9 @@ public final class StoreOwnership {
         false);
   }
 
-  private void compare(StoreOwner recorded, Markers found) throws IOException {
+  private void compare(StoreOwner recorded, StoreOwnerMarkers found) throws IOException {
     StoreOwner state = recorded;
-    Markers markers = found;
+    StoreOwnerMarkers markers = found;
     if (markers.owner().isEmpty()
         || (state.getRecovering() && markers.isOwner(state.getFormerMarker()))) {
       // The store is new, has lost only its marker, or is being taken over.
@@ -306,7 +308,7 @@ public final class StoreOwnership {
           cluster(),
           "The file with the highest number names the cluster that owns this store. Keep it.");
       identity.adopted();
-      markers = Markers.read(markers.files());
+      markers = StoreOwnerMarkers.read(markers.files());
     }
     unwritten = "";
     if (markers.owner().isPresent() && !markers.isOwner(state.getMarker())) {
@@ -315,7 +317,7 @@ public final class StoreOwnership {
           state, state.toBuilder().clearRecovering().setRefusal(markers.foreign(ownMove())), false);
       return;
     }
-    Takeover.answer(markers, state);
+    StoreTakeover.answer(markers, state);
     markers.markVerified(state.getMarker());
     if (!state.getRecovering()) {
       displaced = false;
@@ -337,8 +339,9 @@ public final class StoreOwnership {
   }
 
   private StoreOwner.Builder following(StoreOwner old, Optional<String> marker) {
-    int generation = 1 + Math.max(old.getGeneration(), marker.map(Markers::generationOf).orElse(0));
-    unwritten = Markers.newMarker(generation);
+    int generation =
+        1 + Math.max(old.getGeneration(), marker.map(StoreOwnerMarkers::generationOf).orElse(0));
+    unwritten = StoreOwnerMarkers.newMarker(generation);
     return StoreOwner.newBuilder()
         .setLineage(lineage)
         .setGeneration(generation)
@@ -356,8 +359,8 @@ public final class StoreOwnership {
             .setRecovering(true)
             .setTakingBack(
                 isTakingBack()
-                    && registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION)))
-            .setRefusal(why + "; " + Markers.FIX),
+                    && registry.<Boolean>readLocal(view -> view.has(FormatFeature.RECONCILIATION)))
+            .setRefusal(why + "; " + StoreOwnerMarkers.FIX),
         true);
     look();
   }

@@ -2,10 +2,10 @@ package dev.assetmanagerd.recovery;
 
 import com.google.common.collect.Comparators;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.StoreOwner;
@@ -13,7 +13,7 @@ import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.recovery.v1.RecoverVmsResponse;
 import dev.assetmanagerd.recovery.v1.RecoveredVm;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -33,12 +33,12 @@ public final class VmRecovery {
 
   private final RegistryAccess registry;
   private final StoreOwnership ownership;
-  private final Reconciler reconciler;
-  private final Takeover takeover;
+  private final VmReconciler reconciler;
+  private final StoreTakeover takeover;
   private final Supplier<List<String>> hostClaims;
 
   /** Kept between calls, so that the names in the registry are read once. */
-  private @Nullable StoreScan lastScan;
+  private @Nullable VmRecoveryScan lastScan;
 
   /** The progress of a recovery that needs no takeover, for callers that do not send theirs. */
   private int partsRepeated;
@@ -46,34 +46,40 @@ public final class VmRecovery {
   /**
    * @param hostClaims restores the claims that only hosts know, and returns warnings
    */
-  public VmRecovery(RegistryAccess registry, VmNotes records, Supplier<List<String>> hostClaims) {
+  public VmRecovery(
+      RegistryAccess registry, RecoveryRecordWriter records, Supplier<List<String>> hostClaims) {
     this.registry = registry;
     this.ownership = records.ownership();
     this.reconciler = records.reconciler();
-    this.takeover = new Takeover(ownership);
+    this.takeover = new StoreTakeover(ownership);
     this.hostClaims = hostClaims;
   }
 
   synchronized RecoverVmsResponse run(CallScope scope, RecoverVmsRequest request)
       throws IOException {
-    if (request.getPartsDone() < 0 || request.getPartsDone() > NoteFiles.PARTS) {
+    if (request.getPartsDone() < 0 || request.getPartsDone() > RecoveryRecordFiles.PARTS) {
       throw ApiErrors.invalid(
-          "parts_done", "is " + request.getPartsDone() + "; must be from 0 to " + NoteFiles.PARTS);
+          "parts_done",
+          "is " + request.getPartsDone() + "; must be from 0 to " + RecoveryRecordFiles.PARTS);
     }
     Optional<String> reason = ownership.look();
     RecoverVmsResponse.Builder response =
-        RecoverVmsResponse.newBuilder().setParts(NoteFiles.PARTS).setReason(reason.orElse(""));
+        RecoverVmsResponse.newBuilder()
+            .setParts(RecoveryRecordFiles.PARTS)
+            .setReason(reason.orElse(""));
     boolean wrongStore = ownership.identity().mismatch().isPresent();
     if (wrongStore && request.getDryRun()) {
-      return response.setPartsDone(NoteFiles.PARTS).build();
+      return response.setPartsDone(RecoveryRecordFiles.PARTS).build();
     }
     ownership.identity().requireAdoptable();
     if (ownership.recorded().isEmpty()) {
       if (reason.isPresent()) {
         throw ApiErrors.failedPrecondition(
-            "a recovery needs format level " + Feature.VMS.level() + "; run `cluster upgrade`");
+            "a recovery needs format level "
+                + FormatFeature.VMS.level()
+                + "; run `cluster upgrade`");
       }
-      return response.setPartsDone(NoteFiles.PARTS).build();
+      return response.setPartsDone(RecoveryRecordFiles.PARTS).build();
     }
     if (reason.isPresent() && (wrongStore || !ownership.isRecovering())) {
       Optional<String> moved = ownership.markers().moved(ownership.ownMove());
@@ -87,7 +93,7 @@ public final class VmRecovery {
         return response.setWaitingSeconds((int) Math.max(1, wait.toSeconds())).build();
       }
       if ((wrongStore || ownership.generation() == 0) && request.getPartsDone() == 0) {
-        StoredBackup.newest(ownership.markers().files())
+        StoredBackupName.newest(ownership.markers().files())
             .ifPresent(
                 backup ->
                     response.addWarnings(
@@ -113,7 +119,7 @@ public final class VmRecovery {
   }
 
   private void takeOver(CallScope scope) throws IOException {
-    ownership.markers().delete(Markers.MOVED);
+    ownership.markers().delete(StoreOwnerMarkers.MOVED);
     ownership.takeOver("a recovery has begun, and has not ended");
     var unused =
         registry.proposeAndWait(
@@ -129,11 +135,11 @@ public final class VmRecovery {
         ownership.recorded().filter(StoreOwner::getRecovering).orElseThrow(VmRecovery::overtaken);
     reconcile(request, state.getPartsDone(), response);
     StoreOwner.Builder next = state.toBuilder().setPartsDone(response.getPartsDone());
-    if (response.getPartsDone() == NoteFiles.PARTS) {
+    if (response.getPartsDone() == RecoveryRecordFiles.PARTS) {
       if (!request.getRelease()) {
         response.addAllWarnings(hostClaims.get());
       }
-      if (!registry.<Boolean>readLocal(view -> view.has(Feature.RECONCILIATION))) {
+      if (!registry.<Boolean>readLocal(view -> view.has(FormatFeature.RECONCILIATION))) {
         response.addWarnings(
             "at this format level, diverged histories may go unnoticed; run \"cluster upgrade\" before you resume VMs");
       }
@@ -159,7 +165,7 @@ public final class VmRecovery {
               ? request.getPartsDone()
               : partsRepeated,
           response);
-      partsRepeated = response.getPartsDone() % NoteFiles.PARTS;
+      partsRepeated = response.getPartsDone() % RecoveryRecordFiles.PARTS;
     } catch (StatusRuntimeException e) {
       // At format level 8, a newer record begins a recovery, in which --release would free running
       // VMs.
@@ -173,21 +179,21 @@ public final class VmRecovery {
   private void reconcile(
       RecoverVmsRequest request, int partsDone, RecoverVmsResponse.Builder response)
       throws IOException {
-    Reconciliation run =
+    VmReconciliation run =
         reconciler.begin(
-            new Reconciliation.Options(
+            new VmReconciliation.Options(
                 request.getDryRun(), true, request.getRelease(), request.getSkipDamaged()));
     if (partsDone == 0) {
       reconciler.prepare(run);
     }
-    StoreScan scan =
+    VmRecoveryScan scan =
         partsDone > 0 && lastScan != null && lastScan.partsDone() == partsDone
             ? lastScan
-            : new StoreScan(registry, partsDone);
+            : new VmRecoveryScan(registry, partsDone);
     Deadline end = Deadlines.after(CALL_TIME);
     while (!scan.isDone() && !end.isExpired()) {
-      Reconciler.Batch batch = reconciler.reconcileNext(run, scan);
-      for (Reconciliation.Result result : batch.results()) {
+      VmReconciler.Batch batch = reconciler.reconcileNext(run, scan);
+      for (VmReconciliation.Result result : batch.results()) {
         if (!request.getDryRun() && !request.getSkipDamaged()) {
           result.requireReadable();
         }
@@ -205,7 +211,7 @@ public final class VmRecovery {
     response.setPartsDone(scan.partsDone());
   }
 
-  private static RecoveredVm describe(Reconciliation.Result result) {
+  private static RecoveredVm describe(VmReconciliation.Result result) {
     VmNote state = result.state().orElse(VmNote.getDefaultInstance());
     return RecoveredVm.newBuilder()
         .setName(result.name())
@@ -215,14 +221,14 @@ public final class VmRecovery {
         .build();
   }
 
-  private static String verdict(Reconciliation.Result result, VmNote state) {
+  private static String verdict(VmReconciliation.Result result, VmNote state) {
     if (!result.unreadable().isEmpty()) {
       return "skipped";
     }
     if (state.getRecord().getDeleted() || result.state().isEmpty()) {
       return "deleted";
     }
-    if (SaveFiles.hasDamagedHead(state)) {
+    if (RecoverableSaves.hasDamagedHead(state)) {
       return "damaged";
     }
     if (state.getRecord().getDiverged()) {

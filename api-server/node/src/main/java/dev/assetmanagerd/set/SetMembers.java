@@ -4,10 +4,10 @@ import com.google.common.math.LongMath;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
@@ -99,10 +99,10 @@ final class SetMembers {
       // The pieces of a pack count together, so that splitting it does not lift the limit.
       long total = 0;
       for (long bytes : Manifests.newSizes(file)) {
-        Fields.size(field + ".size_bytes", bytes, maxBytes);
+        FieldChecks.size(field + ".size_bytes", bytes, maxBytes);
         total = LongMath.saturatedAdd(total, bytes);
       }
-      Fields.size(field + ".size_bytes", total, maxBytes);
+      FieldChecks.size(field + ".size_bytes", total, maxBytes);
       if (file.getSecret() && !snapshot) {
         throw ApiErrors.invalid(field, "is secret, so it must be uploaded as a snapshot");
       }
@@ -114,12 +114,14 @@ final class SetMembers {
   private Asset member(String field, String reference) {
     Asset member =
         AssetReads.found(
-            view, field, AssetReads.resolved(view, field, Fields.idOrChannel(field, reference)));
-    if (SetContent.isSet(member) || member.getChecksum().isEmpty()) {
+            view,
+            field,
+            AssetReads.resolved(view, field, FieldChecks.idOrChannel(field, reference)));
+    if (SetWithManifest.isSet(member) || member.getChecksum().isEmpty()) {
       throw ApiErrors.invalid(
           field,
           member.getId(),
-          SetContent.isSet(member)
+          SetWithManifest.isSet(member)
               ? "is a set, and sets do not nest"
               : "has no checksum; upload it again");
     }
@@ -132,7 +134,7 @@ final class SetMembers {
   }
 
   private static void requireChecksum(String field, String given, Asset member) {
-    String expected = Fields.optionalChecksum(field, given);
+    String expected = FieldChecks.optionalChecksum(field, given);
     if (!expected.isEmpty() && !expected.equals(member.getChecksum())) {
       throw ApiErrors.invalid(
           field, "its checksum is " + member.getChecksum() + ", not " + expected);

@@ -4,24 +4,23 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Ulids;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.lease.LeaseLimits;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ExpireVm;
 import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
-import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.manifest.SetWithManifest;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -45,7 +44,8 @@ import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SignSnapshotRequest;
 import dev.assetmanagerd.set.v1.SignSnapshotResponse;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
-import dev.assetmanagerd.transfer.SetBlobs;
+import dev.assetmanagerd.settings.LeaseLimits;
+import dev.assetmanagerd.transfer.SetBlobWriter;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
 import io.grpc.StatusRuntimeException;
@@ -61,20 +61,20 @@ import java.util.concurrent.Executor;
  *
  * @param threads wait for the store; may refuse a call
  */
-public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Executor threads)
+public record SetService(SetRegistration.Shared node, UploadChunks.Shared chunks, Executor threads)
     implements SetServiceGrpc.AsyncService {
   public static SetService of(
       RegistryAccess registry,
       TransferModule.Intake intake,
-      SetBlobs blobs,
+      SetBlobWriter blobs,
       AssetSettings assets,
       LeaseLimits leases,
       SignatureCheck signatures,
-      VmNotes notes,
+      RecoveryRecordWriter recoveryRecords,
       Clock clock) {
     Ulids ids = new Ulids(new SecureRandom());
     var node =
-        new SetDraft.Shared(
+        new SetRegistration.Shared(
             registry,
             intake.uploads(),
             intake.publisher(),
@@ -83,7 +83,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
             assets,
             leases,
             signatures,
-            notes,
+            recoveryRecords,
             () -> ids.next(clock.millis()));
     return new SetService(node, intake.chunks(), intake.threads());
   }
@@ -94,7 +94,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   /** Makes a VM's head of members that exist. Blocks. */
   public Outcome addHead(CallScope scope, CreateSetRequest set, NewHead head) throws IOException {
-    try (SetDraft draft = SetDraft.begin(node, scope, set, true).reserve()) {
+    try (SetRegistration draft = SetRegistration.begin(node, scope, set, true).reserve()) {
       return draft.publishAs(head);
     } catch (StatusRuntimeException e) {
       // This caller uploads nothing, so it cannot send the lost bytes again.
@@ -106,13 +106,13 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   @Override
   public void createSet(CreateSetRequest request, StreamObserver<CreateSetResponse> response) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         threads,
         "manifest",
         response,
         () -> {
-          try (SetDraft draft =
-              SetDraft.begin(node, CallScope.current(), request, false).reserve()) {
+          try (SetRegistration draft =
+              SetRegistration.begin(node, CallScope.current(), request, false).reserve()) {
             return draft.publish();
           }
         });
@@ -133,7 +133,7 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   @Override
   public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) {
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -141,22 +141,24 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                 .read(
                     scope,
                     node.registry().deadline(),
-                    view -> describe(view, "id", Fields.idChannelOrVm("id", asked.getId()))));
+                    view -> describe(view, "id", FieldChecks.idChannelOrVm("id", asked.getId()))));
   }
 
   public static GetSetResponse describe(RegistryView view, String field, String reference) {
     Asset set = AssetReads.found(view, field, AssetReads.resolved(view, field, reference));
-    if (!SetContent.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
+    if (!SetWithManifest.isSet(set) || set.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       throw ErrorReason.ASSET_NOT_FOUND.error(
           field
               + ": asset "
               + ApiErrors.quoted(set.getId())
-              + (SetContent.isSet(set) ? " is being deleted" : " is not a set"));
+              + (SetWithManifest.isSet(set) ? " is being deleted" : " is not a set"));
     }
     List<Asset> members = view.sets().members(set);
-    SetContent content =
-        SetContent.of(
-            set, view.metadata(set.getId()).orElse(ByteString.EMPTY), SetContent.idsOf(members));
+    SetWithManifest content =
+        SetWithManifest.of(
+            set,
+            view.metadata(set.getId()).orElse(ByteString.EMPTY),
+            SetWithManifest.idsOf(members));
     GetSetResponse.Builder response = GetSetResponse.newBuilder();
     view.snapshots().info(set.getId()).ifPresent(response::setSnapshot);
     return response
@@ -194,10 +196,10 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   @Override
   public void checkSnapshot(
       CreateSetRequest request, StreamObserver<CheckSnapshotResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
-          if (request.hasVm() && node.notes().ownership().refusal().isPresent()) {
+          if (request.hasVm() && node.recoveryRecords().ownership().refusal().isPresent()) {
             return CheckSnapshotResponse
                 .getDefaultInstance(); // the pause waits on its host, as in an outage
           }
@@ -206,8 +208,8 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
                   .readLinearizableAndWait(
                       node.registry().deadline(),
                       view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
-          try (SetDraft draft =
-              SetDraft.begin(
+          try (SetRegistration draft =
+              SetRegistration.begin(
                   node,
                   CallScope.current(),
                   request.toBuilder().setManifest(manifest).build(),
@@ -220,10 +222,11 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
   @Override
   public void signSnapshot(
       SignSnapshotRequest request, StreamObserver<SignSnapshotResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
-          try (SetDraft draft = SetDraft.begin(node, CallScope.current(), request.getSet(), true)) {
+          try (SetRegistration draft =
+              SetRegistration.begin(node, CallScope.current(), request.getSet(), true)) {
             return draft.sign(request.getChecksumsList(), request.getResuming());
           }
         });
@@ -238,20 +241,20 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   @Override
   public void deleteVm(DeleteVmRequest request, StreamObserver<DeleteVmResponse> response) {
-    Answers.answerBlocking(
+    UnaryResponses.answerBlocking(
         response,
         () -> {
           CallScope scope = CallScope.current();
           scope.asksFor(request);
           ExpireVm.Builder expire =
-              ExpireVm.newBuilder().setName(Fields.id("name", request.getName()));
+              ExpireVm.newBuilder().setName(FieldChecks.id("name", request.getName()));
           Outcome outcome =
               node.registry()
                   .proposeAndWait(
                       scope,
                       scope.keyed(Command.newBuilder().setExpireVm(expire)),
                       node.registry().deadline());
-          node.notes().await(request.getName());
+          node.recoveryRecords().await(request.getName());
           return DeleteVmResponse.newBuilder()
               .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
               .build();
@@ -260,12 +263,12 @@ public record SetService(SetDraft.Shared node, UploadChunks.Shared chunks, Execu
 
   @Override
   public void listSets(ListSetsRequest request, StreamObserver<ListSetsResponse> response) {
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
             node.registry()
-                .read(scope, node.registry().deadline(), view -> SetLists.list(view, asked)));
+                .read(scope, node.registry().deadline(), view -> SetListing.list(view, asked)));
   }
 
   private static RuntimeException notAnAgent() {

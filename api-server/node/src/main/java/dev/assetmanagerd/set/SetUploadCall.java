@@ -1,13 +1,13 @@
 package dev.assetmanagerd.set;
 
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.packing.ChunkUnpacker;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.transfer.InboundStream;
 import dev.assetmanagerd.transfer.UploadChunks;
 import java.io.IOException;
@@ -21,19 +21,19 @@ import org.jspecify.annotations.Nullable;
  * arrived.
  */
 final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, CreateSetResponse> {
-  private final SetDraft.Shared node;
+  private final SetRegistration.Shared node;
   private final UploadChunks chunks;
   private final boolean snapshot;
   private final CallScope scope = CallScope.current();
-  private final Deque<Spool> spools = new ArrayDeque<>();
-  private @Nullable SetDraft draft;
+  private final Deque<UploadSpool> spools = new ArrayDeque<>();
+  private @Nullable SetRegistration draft;
 
   private int filesEnded;
 
   /** The blob whose bytes come now; null after the last one. */
-  private SetPlan.@Nullable NewBlob blob;
+  private ResolvedSetRequest.@Nullable NewBlob blob;
 
-  SetUploadCall(SetDraft.Shared node, UploadChunks chunks, boolean snapshot) {
+  SetUploadCall(SetRegistration.Shared node, UploadChunks chunks, boolean snapshot) {
     this.node = node;
     this.chunks = chunks;
     this.snapshot = snapshot;
@@ -42,7 +42,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   @Override
   public void take(UploadSetRequest message) throws IOException {
     if (draft == null && message.hasSet()) {
-      draft = SetDraft.begin(node, scope, message.getSet(), snapshot).reserve();
+      draft = SetRegistration.begin(node, scope, message.getSet(), snapshot).reserve();
       beginFile();
       return;
     }
@@ -71,7 +71,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
         "set", "must be the first message; then come chunks and an end_digest for each new file");
   }
 
-  private SetDraft draft() {
+  private SetRegistration draft() {
     if (draft == null) {
       throw outOfOrder();
     }
@@ -82,7 +82,8 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     blob = draft().nextBlob().orElse(null);
   }
 
-  private void append(SetPlan.NewBlob announced, Unpacker chunk) throws IOException {
+  private void append(ResolvedSetRequest.NewBlob announced, ChunkUnpacker chunk)
+      throws IOException {
     long bytes = spools.getLast().sizeBytes() + chunk.length();
     if (bytes > announced.sizeBytes()) {
       throw wrongSize(announced, bytes);
@@ -90,7 +91,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     chunk.copyTo(spools.getLast());
   }
 
-  private void endFile(SetPlan.NewBlob announced, String digest) throws IOException {
+  private void endFile(ResolvedSetRequest.NewBlob announced, String digest) throws IOException {
     SpooledFile bytes = spools.getLast().finish();
     if (bytes.sizeBytes() != announced.sizeBytes()) {
       throw wrongSize(announced, bytes.sizeBytes());
@@ -106,7 +107,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
     beginFile();
   }
 
-  private static RuntimeException wrongSize(SetPlan.NewBlob announced, long bytes) {
+  private static RuntimeException wrongSize(ResolvedSetRequest.NewBlob announced, long bytes) {
     return ApiErrors.invalid(
         SetMembers.field(announced.file()) + ".size_bytes",
         "is %d, but %d bytes have arrived".formatted(announced.sizeBytes(), bytes));
@@ -120,7 +121,7 @@ final class SetUploadCall implements InboundStream.Handler<UploadSetRequest, Cre
   @Override
   public void close() throws IOException {
     try (chunks) {
-      spools.forEach(Spool::close);
+      spools.forEach(UploadSpool::close);
       if (draft != null) {
         draft.close();
       }

@@ -2,19 +2,19 @@ package dev.assetmanagerd.set;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SnapshotRequests;
+import dev.assetmanagerd.manifest.SnapshotRequestChecks;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -47,19 +47,19 @@ final class SnapshotFields {
             .setParent(
                 request.getAncestorsList().stream()
                     .findFirst()
-                    .map(SnapshotRequests::idOf)
+                    .map(SnapshotRequestChecks::idOf)
                     .orElse(""))
             .setTtlMillis(request.getVm().getTtlSeconds() * 1000);
-    if (view.has(Feature.VMS)) {
+    if (view.has(FormatFeature.VMS)) {
       command
           .setSeenRevision(request.getSeenRevision())
           .setClaim(request.getClaim())
           .setSaveNumber(request.getSaveNumber());
-      var note = SnapshotRequests.noteOf(request).toBuilder();
-      if (note.hasUses() && !view.has(Feature.VM_RUNS)) {
+      var note = SnapshotRequestChecks.noteOf(request).toBuilder();
+      if (note.hasUses() && !view.has(FormatFeature.VM_RUNS)) {
         note.getUsesBuilder().clearImageRequires();
       }
-      snapshot.setNote(note).setPublication(SnapshotRequests.markOf(request.getPublication()));
+      snapshot.setNote(note).setPublication(SnapshotRequestChecks.markOf(request.getPublication()));
     } else if (request.getNote().getDoubtsCount() > 0) {
       // The registry cannot tell which snapshot is the last one without doubts.
       command.setKeep(view.snapshots().kept(vm).size() + 1);
@@ -87,7 +87,7 @@ final class SnapshotFields {
         .filter(file -> estimated.contains(file.getName()))
         .flatMap(
             file ->
-                view.has(Feature.LAYERS)
+                view.has(FormatFeature.LAYERS)
                     ? Manifests.ids(file).stream()
                     : Stream.of(Manifests.nextBase(file).getBaseId()))
         .forEach(id -> save.addMembersBuilder().setAssetId(id));
@@ -97,7 +97,7 @@ final class SnapshotFields {
   /** The labels of a save are those that its VM has now. */
   static Map<String, String> labels(RegistryAccess registry, CreateSetRequest request) {
     return request.getClaim() == 0
-        ? Fields.labels("labels", request.getLabelsMap())
+        ? FieldChecks.labels("labels", request.getLabelsMap())
         : registry.readLinearizableAndWait(
             registry.deadlineAfterTransfer(),
             view ->
@@ -131,17 +131,17 @@ final class SnapshotFields {
           : ErrorReason.CLAIM_REJECTED.addTo(error);
     }
     if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
-        && view.snapshots().kept(name).size() >= SnapshotRequests.MAX_SAVES) {
+        && view.snapshots().kept(name).size() >= SnapshotRequestChecks.MAX_SAVES) {
       throw ErrorReason.TOO_MANY_CHECKPOINTS.addTo(
           ApiErrors.invalid(
               "checkpoint",
               "the VM keeps "
-                  + SnapshotRequests.MAX_SAVES
+                  + SnapshotRequestChecks.MAX_SAVES
                   + " saves; remove some checkpoints first"));
     }
     return CheckSnapshotResponse.newBuilder()
         .setConflict(conflict.orElse(""))
-        .setRevision(view.has(Feature.VMS) ? vms.revision(name) : 0)
+        .setRevision(view.has(FormatFeature.VMS) ? vms.revision(name) : 0)
         .addAllPinnedIds(pinned(view, command))
         .build();
   }

@@ -4,21 +4,21 @@ import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.asset.RecordedDigests;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.RegistrySparseDigests;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.PacedStream;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.FlowControlledStream;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetErrors;
-import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.lease.InternalReadLeases;
 import dev.assetmanagerd.log.v1.ClusterOperation;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.ChunkPacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.index.ByteCounts;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.DownloadAssetResponse;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
@@ -44,10 +44,10 @@ final class Downloads {
   private static final int MAX_AUDITED_VMS = 8;
 
   private final RegistryAccess registry;
-  private final WorkingLeases working;
+  private final InternalReadLeases working;
   private final AssetStreams streams;
-  private final RecordedDigests recorded;
-  private final ByteCounts counts;
+  private final RegistrySparseDigests recorded;
+  private final TransferByteCounts counts;
   private final Executor threads;
   private final int maxRunning;
   private final Duration idleTimeout;
@@ -63,9 +63,9 @@ final class Downloads {
    */
   Downloads(
       RegistryAccess registry,
-      WorkingLeases working,
+      InternalReadLeases working,
       AssetStreams streams,
-      ByteCounts counts,
+      TransferByteCounts counts,
       Executor threads,
       int maxRunning,
       Duration idleTimeout,
@@ -73,7 +73,7 @@ final class Downloads {
     this.registry = registry;
     this.working = working;
     this.streams = streams;
-    this.recorded = new RecordedDigests(registry);
+    this.recorded = new RegistrySparseDigests(registry);
     this.counts = counts;
     this.threads = threads;
     this.maxRunning = maxRunning;
@@ -105,21 +105,21 @@ final class Downloads {
       CallScope scope,
       DownloadAssetRequest request,
       ServerCallStreamObserver<DownloadAssetResponse> response) {
-    String id = Fields.idOrChannel("id", request.getId());
+    String id = FieldChecks.idOrChannel("id", request.getId());
     notNegative("offset", request.getOffset());
     notNegative("length", request.getLength());
     start(response, stream -> serve(scope, id, request, stream));
   }
 
   /** Runs any stream with the threads and limits of a download. */
-  <S> void start(ServerCallStreamObserver<S> response, PacedStream.Work<S> work) {
+  <S> void start(ServerCallStreamObserver<S> response, FlowControlledStream.Work<S> work) {
     if (!permits.tryAcquire()) {
       throw ApiErrors.resourceExhausted(
           maxRunning + " downloads run on this node already; try another one, or later");
     }
     boolean started = false;
     try {
-      PacedStream<S> stream = new PacedStream<>(response, idleTimeout);
+      FlowControlledStream<S> stream = new FlowControlledStream<>(response, idleTimeout);
       threads.execute(Context.current().wrap(() -> stream.run(work, permits::release)));
       started = true;
     } catch (RejectedExecutionException e) {
@@ -150,10 +150,10 @@ final class Downloads {
       CallScope scope,
       String id,
       DownloadAssetRequest request,
-      PacedStream<DownloadAssetResponse> stream)
+      FlowControlledStream<DownloadAssetResponse> stream)
       throws IOException {
     Deadline deadline = registry.deadline();
-    try (WorkingLeases.Held held = working.take(scope, List.of(id), caller(scope), deadline)) {
+    try (InternalReadLeases.Held held = working.take(scope, List.of(id), caller(scope), deadline)) {
       Asset asset = held.assets().get(0);
       if (asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
           && Caller.current().roles().equals(Set.of(Role.READER))) {
@@ -170,21 +170,22 @@ final class Downloads {
           streams.open(asset, range.offset(), range.length(), fetchTimeout())) {
         String sparse = recorded.of(asset);
         stream.send(header(asset, range, sparse));
-        Packer packer =
-            new Packer(
+        ChunkPacker packer =
+            new ChunkPacker(
                 bytes,
                 request.getAccept(),
                 range.offset(),
                 range.length(),
-                Packer.CHUNK_BYTES,
-                Packer.Sources.NONE,
+                ChunkPacker.CHUNK_BYTES,
+                ChunkPacker.Sources.NONE,
                 counts);
         // A blob that lacks its sparse digest gets it now.
         boolean verifies =
             range.isAllOf(asset)
                 && !asset.getChecksum().isEmpty()
                 && (sparse.isEmpty() || !request.getClientVerifies());
-        Digests digests = sparse.isEmpty() ? Digests.all(range.length()) : Digests.toVerify(sparse);
+        StreamDigester digests =
+            sparse.isEmpty() ? StreamDigester.all(range.length()) : StreamDigester.toVerify(sparse);
         for (long end = range.offset() + range.length(); packer.position() < end; ) {
           PackedChunk chunk = packer.next(verifies ? digests : ByteSink.NONE);
           if (chunk == null) {
@@ -246,7 +247,8 @@ final class Downloads {
         .build();
   }
 
-  private void verify(Asset asset, String sparseDigest, Digests.Result found) throws IOException {
+  private void verify(Asset asset, String sparseDigest, StreamDigester.Result found)
+      throws IOException {
     if (!found.matches(asset.getChecksum(), sparseDigest)) {
       streams.recheck(asset, fetchTimeout());
       throw AssetErrors.wrong(asset);

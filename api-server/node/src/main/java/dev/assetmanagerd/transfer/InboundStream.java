@@ -2,7 +2,7 @@ package dev.assetmanagerd.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.MessageLite;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.packing.BadChunkException;
 import io.grpc.stub.ServerCallStreamObserver;

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeleteQuota;
 import dev.assetmanagerd.log.v1.SetQuota;
@@ -33,7 +33,7 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
 
   @Override
   public void setQuota(SetQuotaRequest request, StreamObserver<SetQuotaResponse> response) {
-    Answers.answer(request, response, this::set);
+    UnaryResponses.answer(request, response, this::set);
   }
 
   private CompletableFuture<SetQuotaResponse> set(CallScope scope, SetQuotaRequest request) {
@@ -54,7 +54,7 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
   @Override
   public void deleteQuota(
       DeleteQuotaRequest request, StreamObserver<DeleteQuotaResponse> response) {
-    Answers.answer(request, response, this::delete);
+    UnaryResponses.answer(request, response, this::delete);
   }
 
   private CompletableFuture<DeleteQuotaResponse> delete(
@@ -69,7 +69,7 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
 
   @Override
   public void listQuotas(ListQuotasRequest request, StreamObserver<ListQuotasResponse> response) {
-    Answers.answer(request, response, (scope, asked) -> list(scope));
+    UnaryResponses.answer(request, response, (scope, asked) -> list(scope));
   }
 
   private CompletableFuture<ListQuotasResponse> list(CallScope scope) {
@@ -88,7 +88,8 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
   }
 
   private static Subject caller(Subject subject) {
-    String caller = Fields.requiredText("subject.caller", subject.getCaller(), MAX_CALLER_CHARS);
+    String caller =
+        FieldChecks.requiredText("subject.caller", subject.getCaller(), MAX_CALLER_CHARS);
     int star = caller.indexOf('*');
     if (star >= 0 && star < caller.length() - 1) {
       throw ApiErrors.invalid("subject.caller", caller, "may have a \"*\" only at its end");
@@ -98,8 +99,8 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
 
   private static Subject label(Subject subject) {
     Label label = subject.getLabel();
-    Fields.requiredText("subject.label.key", label.getKey(), Fields.MAX_LABEL_KEY_CHARS);
-    Fields.text("subject.label.value", label.getValue(), Fields.MAX_LABEL_VALUE_CHARS);
+    FieldChecks.requiredText("subject.label.key", label.getKey(), FieldChecks.MAX_LABEL_KEY_CHARS);
+    FieldChecks.text("subject.label.value", label.getValue(), FieldChecks.MAX_LABEL_VALUE_CHARS);
     return subject;
   }
 

@@ -4,20 +4,20 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.asset.AssetIndexes;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.AssetBlockIndexes;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
-import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.lease.InternalReadLeases;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -44,11 +44,11 @@ public final class TransferModule implements AutoCloseable {
   private final ExecutorService downloadThreads;
   private final ExecutorService completing;
   private final UploadChunks.Shared chunks;
-  private final ByteCounts downloaded = new ByteCounts();
-  private final BlobPublisher publisher;
+  private final TransferByteCounts downloaded = new TransferByteCounts();
+  private final UploadCommitter publisher;
   private final Uploads uploads;
   private final UploadSpools spools;
-  private final UploadWrites writes;
+  private final ResumableUploadStreams writes;
   private final Downloads downloads;
   private final List<ServerServiceDefinition> services;
 
@@ -67,21 +67,22 @@ public final class TransferModule implements AutoCloseable {
       TransferSettings settings,
       BlobStore blobs,
       AssetFiles files,
-      AssetIndexes indexes,
+      AssetBlockIndexes indexes,
       SignatureCheck signatures,
-      CallReads reads,
+      CancellableBlobReads reads,
       ScheduledExecutorService timer,
       Clock clock,
       FailPoints failPoints) {
     UploadLimits limits = settings.limits();
-    this.chunks = new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new ByteCounts());
+    this.chunks =
+        new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new TransferByteCounts());
     this.spoolWriters = Threads.pool("asset-spool-%d", SPOOL_HASHERS + limits.maxRunning());
     this.partThreads =
         Threads.pool("asset-part-%d", limits.maxRunning() + ParallelRequests.MAX_EXTRA);
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
     this.publisher =
-        new BlobPublisher(
+        new UploadCommitter(
             registry,
             blobs,
             new UploadCaching(files.cache(), assets),
@@ -94,15 +95,17 @@ public final class TransferModule implements AutoCloseable {
     this.uploads =
         new Uploads(
             assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, timer);
-    OpenUploads openUploads = new OpenUploads(registry, assets, settings, quotas, signatures);
+    ResumableUploads openUploads =
+        new ResumableUploads(registry, assets, settings, quotas, signatures);
     this.spools = new UploadSpools(blobs, assets, nodeId, spoolWriters, timer);
     this.writes =
-        new UploadWrites(
+        new ResumableUploadStreams(
             registry, settings, openUploads, spools, limits, partThreads, timer, clock, failPoints);
     this.downloads =
         new Downloads(
             registry,
-            new WorkingLeases(registry, timer, "download:" + nodeId + ":", WorkingLeases.TTL),
+            new InternalReadLeases(
+                registry, timer, "download:" + nodeId + ":", InternalReadLeases.TTL),
             new AssetStreams(files, spools::localDirectory),
             downloaded,
             downloadThreads,
@@ -117,7 +120,7 @@ public final class TransferModule implements AutoCloseable {
             TransferServiceGrpc.bindService(
                 new TransferService(
                     downloads,
-                    new BaseSearch(registry, files, indexes, assets.fetchTimeout()),
+                    new UploadBaseSearch(registry, files, indexes, assets.fetchTimeout()),
                     chunks,
                     openUploads,
                     writes,
@@ -132,7 +135,7 @@ public final class TransferModule implements AutoCloseable {
    * @param threads wait for the store; may refuse a call
    */
   public record Intake(
-      Uploads uploads, UploadChunks.Shared chunks, BlobPublisher publisher, Executor threads) {}
+      Uploads uploads, UploadChunks.Shared chunks, UploadCommitter publisher, Executor threads) {}
 
   public Intake intake() {
     return new Intake(uploads, chunks, publisher, completing);

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
 import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
@@ -30,10 +30,10 @@ import java.util.concurrent.Executor;
  */
 final class TransferService implements TransferServiceGrpc.AsyncService {
   private final Downloads downloads;
-  private final BaseSearch bases;
+  private final UploadBaseSearch bases;
   private final UploadChunks.Shared chunks;
-  private final OpenUploads uploads;
-  private final UploadWrites writes;
+  private final ResumableUploads uploads;
+  private final ResumableUploadStreams writes;
   private final UploadCompletion completion;
   private final Executor completing;
 
@@ -42,10 +42,10 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
    */
   TransferService(
       Downloads downloads,
-      BaseSearch bases,
+      UploadBaseSearch bases,
       UploadChunks.Shared chunks,
-      OpenUploads uploads,
-      UploadWrites writes,
+      ResumableUploads uploads,
+      ResumableUploadStreams writes,
       UploadCompletion completion,
       Executor completing) {
     this.downloads = downloads;
@@ -81,7 +81,7 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
 
   @Override
   public void openUpload(OpenUploadRequest request, StreamObserver<OpenUploadResponse> response) {
-    Answers.answerBlocking(response, () -> uploads.open(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> uploads.open(CallScope.current(), request));
   }
 
   @Override
@@ -100,25 +100,26 @@ final class TransferService implements TransferServiceGrpc.AsyncService {
 
   @Override
   public void getUpload(GetUploadRequest request, StreamObserver<GetUploadResponse> response) {
-    Answers.answer(request, response, uploads::get);
+    UnaryResponses.answer(request, response, uploads::get);
   }
 
   @Override
   public void listUploads(
       ListUploadsRequest request, StreamObserver<ListUploadsResponse> response) {
-    Answers.answer(request, response, uploads::list);
+    UnaryResponses.answer(request, response, uploads::list);
   }
 
   @Override
   public void completeUpload(
       CompleteUploadRequest request, StreamObserver<CompleteUploadResponse> response) {
     CallScope scope = CallScope.current();
-    Answers.answerOn(completing, "upload_id", response, () -> completion.complete(scope, request));
+    UnaryResponses.answerOn(
+        completing, "upload_id", response, () -> completion.complete(scope, request));
   }
 
   @Override
   public void abortUpload(
       AbortUploadRequest request, StreamObserver<AbortUploadResponse> response) {
-    Answers.answerBlocking(response, () -> uploads.abort(CallScope.current(), request));
+    UnaryResponses.answerBlocking(response, () -> uploads.abort(CallScope.current(), request));
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.transfer;
 
-import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.DirectUploads;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  * @param limits for all uploads
  */
 public record TransferSettings(
-    BlobParts parts,
+    UploadPartStore parts,
     Supplier<Optional<DirectUploads>> direct,
     Duration uploadTtl,
     int partBytes,

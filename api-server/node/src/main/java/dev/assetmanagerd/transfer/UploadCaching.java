@@ -1,7 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.SparseFiles;

@@ -6,15 +6,15 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.asset.AssetRequests;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.packing.Packer;
-import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.packing.ChunkPacker;
+import dev.assetmanagerd.packing.ChunkUnpacker;
 import dev.assetmanagerd.storage.blob.BlobTooLargeException;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,8 +31,8 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private final UploadChunks chunks;
   private @Nullable Asset wanted;
   private List<ByteString> signatures = List.of();
-  private @Nullable Spool spool;
-  private QuotaReservation room = QuotaReservation.UNLIMITED;
+  private @Nullable UploadSpool spool;
+  private QuotaReservation quotaReservation = QuotaReservation.UNLIMITED;
 
   UploadCall(Uploads uploads, CallScope scope, UploadChunks chunks) {
     this.chunks = chunks;
@@ -59,10 +59,10 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   Asset receive(UploadAssetMetadata metadata, InputStream bytes) {
     try (Closeable unused = this::close) {
       begin(metadata);
-      byte[] buffer = new byte[Packer.CHUNK_BYTES];
+      byte[] buffer = new byte[ChunkPacker.CHUNK_BYTES];
       for (int length = buffer.length; length == buffer.length; ) {
         length = bytes.readNBytes(buffer, 0, buffer.length);
-        append(new Unpacker(UnsafeByteOperations.unsafeWrap(buffer, 0, length)));
+        append(new ChunkUnpacker(UnsafeByteOperations.unsafeWrap(buffer, 0, length)));
       }
       return finish().getAsset();
     } catch (IOException e) {
@@ -75,12 +75,12 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       throw ApiErrors.invalid("metadata", "came twice; only the first message may have it");
     }
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
-    signatures = AssetRequests.signatures(metadata);
-    room = uploads.openRoom(scope, wanted);
+    signatures = AssetRequestChecks.signatures(metadata);
+    quotaReservation = uploads.openReservation(scope, wanted);
     spool = uploads.openSpool();
   }
 
-  private void append(Unpacker chunk) throws IOException {
+  private void append(ChunkUnpacker chunk) throws IOException {
     if (wanted == null || spool == null) {
       throw ApiErrors.invalid("metadata", "must be the first message of the stream");
     }
@@ -94,8 +94,8 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
               + (spool.sizeBytes() + chunk.length())
               + " bytes");
     }
-    room.extendTo(spool.sizeBytes() + chunk.length());
-    spool.requireRoom(chunk.length());
+    quotaReservation.extendTo(spool.sizeBytes() + chunk.length());
+    spool.requireSpace(chunk.length());
     chunk.copyTo(spool);
   }
 
@@ -119,7 +119,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
             ? "no digest, because the stream is too short"
             : bytes.sparseDigest());
     return UploadAssetResponse.newBuilder()
-        .setAsset(uploads.publish(scope, wanted, signatures, bytes, room))
+        .setAsset(uploads.publish(scope, wanted, signatures, bytes, quotaReservation))
         .build();
   }
 
@@ -149,7 +149,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
         spool.close();
       }
     } finally {
-      room.close();
+      quotaReservation.close();
     }
   }
 }

@@ -3,18 +3,18 @@ package dev.assetmanagerd.transfer;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.packing.ChunkUnpacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import io.grpc.StatusRuntimeException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -30,10 +30,13 @@ public final class UploadChunks implements Closeable {
 
   /** What all uploads of a node share. */
   public record Shared(
-      RegistryAccess registry, AssetFiles files, Duration fetchTimeout, ByteCounts counts) {}
+      RegistryAccess registry,
+      AssetFiles files,
+      Duration fetchTimeout,
+      TransferByteCounts counts) {}
 
   private record Base(String id, String checksum, SparseReader file)
-      implements Unpacker.Base, SparseChannel {
+      implements ChunkUnpacker.Base, SparseChannel {
     @Override
     public void copy(long offset, long length, ByteSink sink) throws IOException {
       file.seek(offset);
@@ -76,8 +79,8 @@ public final class UploadChunks implements Closeable {
     this.shared = shared;
   }
 
-  public Unpacker plain(ByteString chunk) {
-    return counted(new Unpacker(chunk));
+  public ChunkUnpacker plain(ByteString chunk) {
+    return counted(new ChunkUnpacker(chunk));
   }
 
   /**
@@ -85,22 +88,22 @@ public final class UploadChunks implements Closeable {
    *
    * @param verified whether the client has announced a digest
    */
-  public Unpacker packed(PackedChunk chunk, boolean verified) throws IOException {
+  public ChunkUnpacker packed(PackedChunk chunk, boolean verified) throws IOException {
     String id = chunk.getBaseId();
     if (id.isEmpty()) {
-      return counted(new Unpacker(chunk, null));
+      return counted(new ChunkUnpacker(chunk, null));
     }
     if (!verified) {
       throw ApiErrors.invalid(
           "packed.base_id", id, "needs an upload that has announced its checksum");
     }
     if (base == null) {
-      base = open(Fields.id("packed.base_id", id));
+      base = open(FieldChecks.id("packed.base_id", id));
     }
     if (!base.id().equals(id)) {
       throw ApiErrors.invalid("packed.base_id", id, "must be the same in all chunks of a stream");
     }
-    return counted(new Unpacker(chunk, base));
+    return counted(new ChunkUnpacker(chunk, base));
   }
 
   /** Empty if no chunk had a base. */
@@ -108,7 +111,7 @@ public final class UploadChunks implements Closeable {
     return base == null ? "" : base.checksum();
   }
 
-  private Unpacker counted(Unpacker chunk) {
+  private ChunkUnpacker counted(ChunkUnpacker chunk) {
     shared.counts().add(chunk.movedBytes(), chunk.zeroBytes(), chunk.baseBytes());
     return chunk;
   }

@@ -3,15 +3,15 @@ package dev.assetmanagerd.transfer;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.asset.AssetRequests;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.log.v1.UploadPart;
 import dev.assetmanagerd.log.v1.UploadState;
@@ -20,10 +20,10 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.storage.stream.ReadAhead;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadResponse;
 import dev.assetmanagerd.transfer.v1.SentParts;
@@ -55,10 +55,10 @@ final class UploadCompletion {
   private final RegistryAccess registry;
   private final AssetSettings assets;
   private final TransferSettings settings;
-  private final OpenUploads uploads;
-  private final BlobPublisher publisher;
+  private final ResumableUploads uploads;
+  private final UploadCommitter publisher;
   private final UploadSpools spools;
-  private final CallReads reads;
+  private final CancellableBlobReads reads;
   private final FailPoints failPoints;
 
   /** Ids of the uploads that this node is completing. */
@@ -68,10 +68,10 @@ final class UploadCompletion {
       RegistryAccess registry,
       AssetSettings assets,
       TransferSettings settings,
-      OpenUploads uploads,
-      BlobPublisher publisher,
+      ResumableUploads uploads,
+      UploadCommitter publisher,
       UploadSpools spools,
-      CallReads reads,
+      CancellableBlobReads reads,
       FailPoints failPoints) {
     this.registry = registry;
     this.assets = assets;
@@ -85,7 +85,7 @@ final class UploadCompletion {
 
   CompleteUploadResponse complete(CallScope scope, CompleteUploadRequest request)
       throws IOException {
-    String id = Fields.id("upload_id", request.getUploadId());
+    String id = FieldChecks.id("upload_id", request.getUploadId());
     if (!running.add(id)) {
       throw ErrorReason.COMPLETION_RUNNING.addTo(
           ApiErrors.unchanged(
@@ -102,7 +102,7 @@ final class UploadCompletion {
   private CompleteUploadResponse complete(CallScope scope, String id, SentParts sent)
       throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
-    OpenUploads.Found found = uploads.findNow(id, deadline);
+    ResumableUploads.Found found = uploads.findNow(id, deadline);
     Asset asset;
     if (!found.state().getAssetId().isEmpty()) {
       asset = madeBefore(found.state(), deadline);
@@ -124,7 +124,8 @@ final class UploadCompletion {
    * tries again here. When that node has finished, it deletes the bytes that are being read here.
    * Then its asset is the answer.
    */
-  private Asset make(CallScope scope, OpenUploads.Found found, SentParts sent) throws IOException {
+  private Asset make(CallScope scope, ResumableUploads.Found found, SentParts sent)
+      throws IOException {
     UploadState upload = found.state();
     try {
       return upload.getDirect() ? ofDirect(scope, upload, sent) : ofParts(scope, found);
@@ -148,18 +149,18 @@ final class UploadCompletion {
   }
 
   private Asset wanted(UploadState upload) {
-    return AssetRequests.upload(OpenUploads.metadata(upload), assets);
+    return AssetRequestChecks.upload(ResumableUploads.metadata(upload), assets);
   }
 
-  private Asset ofParts(CallScope scope, OpenUploads.Found found) throws IOException {
+  private Asset ofParts(CallScope scope, ResumableUploads.Found found) throws IOException {
     UploadState upload = found.state();
-    UploadAssetMetadata metadata = OpenUploads.metadata(upload);
+    UploadAssetMetadata metadata = ResumableUploads.metadata(upload);
     if (metadata.getSizeBytes() > 0 && upload.getOffset() != metadata.getSizeBytes()) {
       throw ApiErrors.failedPrecondition(
           "upload_id: the upload has %d of its %d bytes; write the rest first"
               .formatted(upload.getOffset(), metadata.getSizeBytes()));
     }
-    String received = RunningDigest.resume(upload.getDigestState()).hex();
+    String received = ResumableSha256.resume(upload.getDigestState()).hex();
     String checksum = received.isEmpty() ? upload.getChecksum() : received;
     if (!upload.getChecksum().isEmpty() && !upload.getChecksum().equals(checksum)) {
       throw otherBytes(upload.getChecksum(), checksum);
@@ -174,7 +175,7 @@ final class UploadCompletion {
     Deadline deadline = readingDeadline();
     String foundBefore = "";
     while (true) {
-      try (Spool spool = spools.openWhole(upload.getOffset())) {
+      try (UploadSpool spool = spools.openWhole(upload.getOffset())) {
         copy(found, spool, deadline);
         SpooledFile bytes = spool.finish();
         String stored = bytes.digest().hex();
@@ -197,10 +198,11 @@ final class UploadCompletion {
 
   /** Limits the time for reading all bytes of an upload together. */
   private Deadline readingDeadline() {
-    return CallReads.deadline(assets.fetchTimeout());
+    return CancellableBlobReads.deadline(assets.fetchTimeout());
   }
 
-  private void copy(OpenUploads.Found found, Spool spool, Deadline deadline) throws IOException {
+  private void copy(ResumableUploads.Found found, UploadSpool spool, Deadline deadline)
+      throws IOException {
     long size = found.state().getOffset();
     List<ReadAhead.Piece> pieces =
         found.parts().stream()
@@ -219,7 +221,7 @@ final class UploadCompletion {
     }
   }
 
-  private static RuntimeException partGone(OpenUploads.Found found, long offset) {
+  private static RuntimeException partGone(ResumableUploads.Found found, long offset) {
     UploadPart part =
         found.parts().stream()
             .filter(one -> one.getOffset() <= offset)
@@ -239,7 +241,7 @@ final class UploadCompletion {
                 () ->
                     ApiErrors.failedPrecondition(
                         "upload_id: the upload is direct, and the store of this node does not support direct uploads"));
-    long announced = OpenUploads.metadata(upload).getSizeBytes();
+    long announced = ResumableUploads.metadata(upload).getSizeBytes();
     if (!sent.getPartsId().isEmpty()) {
       direct.joinParts(upload.getId(), sent.getPartsId(), sent.getEtagsList(), announced);
     }
@@ -314,7 +316,7 @@ final class UploadCompletion {
 
   private Sha256 digest(DirectUploads.Taken taken, Deadline deadline) throws IOException {
     long size = taken.stat().sizeBytes();
-    Digests digest = Digests.sha256();
+    StreamDigester digest = StreamDigester.sha256();
     long bytes;
     try (ReadableByteChannel channel = taken.openWhole()) {
       bytes = reads.read("upload_id", channel, size, deadline, digest);
@@ -334,7 +336,8 @@ final class UploadCompletion {
   }
 
   /** Verified bytes that the client has uploaded directly to the store. */
-  private record Stored(DirectUploads.Taken taken, Sha256 digest) implements BlobPublisher.Content {
+  private record Stored(DirectUploads.Taken taken, Sha256 digest)
+      implements UploadCommitter.Content {
     @Override
     public long sizeBytes() {
       return taken.stat().sizeBytes();
@@ -342,7 +345,7 @@ final class UploadCompletion {
 
     @Override
     public ImageContent inspect() throws IOException {
-      return ImageCheck.read(taken.open());
+      return ImageCheckMode.read(taken.open());
     }
 
     @Override

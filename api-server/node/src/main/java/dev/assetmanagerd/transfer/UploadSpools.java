@@ -1,11 +1,11 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.storage.blob.BlobWriter;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.storage.file.ByteSink;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -67,12 +67,12 @@ final class UploadSpools implements AutoCloseable {
         : Optional.empty();
   }
 
-  Spool openPart(long limitBytes) throws IOException {
-    return Spool.openPart(blobs, nodeId, limitBytes, writers);
+  UploadSpool openPart(long limitBytes) throws IOException {
+    return UploadSpool.openPart(blobs, nodeId, limitBytes, writers);
   }
 
-  Spool openWhole(long limitBytes) throws IOException {
-    return Spool.open(blobs, nodeId, limitBytes, writers);
+  UploadSpool openWhole(long limitBytes) throws IOException {
+    return UploadSpool.open(blobs, nodeId, limitBytes, writers);
   }
 
   /**
@@ -81,7 +81,7 @@ final class UploadSpools implements AutoCloseable {
    */
   Copy startCopy(UploadState upload) {
     Copy copy = new Copy();
-    long size = OpenUploads.metadata(upload).getSizeBytes();
+    long size = ResumableUploads.metadata(upload).getSizeBytes();
     if (upload.getOffset() == 0
         && size > 0
         && localDirectory()
@@ -109,7 +109,7 @@ final class UploadSpools implements AutoCloseable {
 
   /** All bytes of an upload so far, or none after any failure. For one thread at a time. */
   final class Copy implements ByteSink, AutoCloseable {
-    private @Nullable Spool spool;
+    private @Nullable UploadSpool spool;
 
     @Override
     public void write(ByteBuffer bytes) {

@@ -7,15 +7,15 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.asset.AssetRequests;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
+import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.storage.blob.BlobWriter;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -30,7 +30,7 @@ public final class Uploads implements AutoCloseable {
   private final AssetSettings settings;
   private final String nodeId;
   private final BlobWriter blobs;
-  private final BlobPublisher publisher;
+  private final UploadCommitter publisher;
   private final QuotaReservations quotas;
   private final SignatureCheck signatures;
   private final Executor executor;
@@ -41,7 +41,7 @@ public final class Uploads implements AutoCloseable {
       UploadLimits limits,
       String nodeId,
       BlobWriter blobs,
-      BlobPublisher publisher,
+      UploadCommitter publisher,
       QuotaReservations quotas,
       SignatureCheck signatures,
       Executor executor,
@@ -75,27 +75,27 @@ public final class Uploads implements AutoCloseable {
 
   /** Returns the asset to create; throws if the metadata is invalid. */
   Asset validate(UploadAssetMetadata metadata) {
-    Asset wanted = AssetRequests.upload(metadata, settings);
-    signatures.announced(wanted, AssetRequests.signatures(metadata));
+    Asset wanted = AssetRequestChecks.upload(metadata, settings);
+    signatures.announced(wanted, AssetRequestChecks.signatures(metadata));
     return wanted;
   }
 
   /** Reserves room in quotas; throws if there is none. */
-  public QuotaReservation openRoom(CallScope scope, Asset wanted) {
+  public QuotaReservation openReservation(CallScope scope, Asset wanted) {
     return quotas.open(scope, wanted);
   }
 
   /** The same with the id and the save of a draft. A reservation with that id is taken over. */
-  public QuotaReservation openRoom(CallScope scope, Asset wanted, ReserveQuota draft) {
+  public QuotaReservation openReservation(CallScope scope, Asset wanted, ReserveQuota draft) {
     return quotas.open(scope, wanted, draft);
   }
 
-  public Spool openSpool() throws IOException {
-    return Spool.open(blobs, nodeId, settings.maxBytes(), executor);
+  public UploadSpool openSpool() throws IOException {
+    return UploadSpool.open(blobs, nodeId, settings.maxBytes(), executor);
   }
 
-  public Spool openPackSpool() throws IOException {
-    return Spool.openPack(blobs, nodeId, settings.maxBytes(), executor);
+  public UploadSpool openPackSpool() throws IOException {
+    return UploadSpool.openPack(blobs, nodeId, settings.maxBytes(), executor);
   }
 
   /** Stores complete, verified bytes as a blob and registers the asset. Blocks. */
@@ -104,7 +104,7 @@ public final class Uploads implements AutoCloseable {
       Asset wanted,
       List<ByteString> given,
       SpooledFile bytes,
-      QuotaReservation room)
+      QuotaReservation quotaReservation)
       throws IOException {
     Asset complete =
         wanted.toBuilder()
@@ -114,7 +114,7 @@ public final class Uploads implements AutoCloseable {
     scope.asksFor(
         Stream.<Message>concat(Stream.of(complete), given.stream().map(BytesValue::of))
             .toArray(Message[]::new));
-    return publisher.publish(scope, wanted, given, bytes, room);
+    return publisher.publish(scope, wanted, given, bytes, quotaReservation);
   }
 
   /** Number of running uploads. */

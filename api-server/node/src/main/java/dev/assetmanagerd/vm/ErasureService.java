@@ -1,17 +1,17 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.erasure.ErasureWatch;
-import dev.assetmanagerd.fleet.Fleet;
-import dev.assetmanagerd.host.prefetch.HostSelector;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.erasure.ErasedBlobSweep;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.settings.HostSelector;
 import dev.assetmanagerd.vm.v1.Erasure;
 import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.vm.v1.GetErasureRequest;
@@ -23,13 +23,14 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** Says what is left of an erased VM. */
-public record ErasureService(RegistryAccess registry, AssetSettings settings, Fleet fleet)
+public record ErasureService(RegistryAccess registry, AssetSettings settings, FleetPrefetcher fleet)
     implements ErasureServiceGrpc.AsyncService {
   private static final int MAX_NAMED = 100;
 
   @Override
   public void getErasure(GetErasureRequest request, StreamObserver<GetErasureResponse> response) {
-    Answers.answerBlocking(response, () -> describe(Fields.id("name", request.getName())));
+    UnaryResponses.answerBlocking(
+        response, () -> describe(FieldChecks.id("name", request.getName())));
   }
 
   private GetErasureResponse describe(String name) {
@@ -87,10 +88,10 @@ public record ErasureService(RegistryAccess registry, AssetSettings settings, Fl
     if (erasure.getUploading()) {
       warnings.add(
           "an upload was in progress. If its bytes still arrive, the leader deletes them; after "
-              + ErasureWatch.WINDOW.toMinutes()
+              + ErasedBlobSweep.WINDOW.toMinutes()
               + " minutes, the next sweep does");
     }
-    if (view.notes().owner().filter(StoreOwner::getKeepsOrphans).isPresent()) {
+    if (view.recoveryRecords().owner().filter(StoreOwner::getKeepsOrphans).isPresent()) {
       warnings.add(
           "the store has not been swept since the recovery, and may hold blobs of this VM that no record names; \"gc sweep\" deletes those");
     }

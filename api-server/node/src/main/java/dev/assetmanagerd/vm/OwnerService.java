@@ -2,18 +2,18 @@ package dev.assetmanagerd.vm;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.SyncVm;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.manifest.VmRequests;
-import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.manifest.VmRequestChecks;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
@@ -25,13 +25,16 @@ import java.util.function.Function;
 
 /** Answers the messages with which agents claim, report and release VMs. */
 public record OwnerService(
-    VmService service, RegistryAccess registry, VmNotes notes, boolean confinesVms)
+    VmService service,
+    RegistryAccess registry,
+    RecoveryRecordWriter recoveryRecords,
+    boolean confinesVms)
     implements OwnerServiceGrpc.AsyncService {
   private static final int MAX_STATE_BYTES = 256 << 10;
 
   @Override
   public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         service.threads(),
         "name",
         response,
@@ -41,12 +44,12 @@ public record OwnerService(
             throw ApiErrors.permissionDenied(
                 "this host's agent needs the role snapshotter to own VMs");
           }
-          String name = Fields.id("name", state.getName());
-          Fields.id("owner.host", state.getOwner().getHost());
-          Fields.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
-          VmRequests.checked(state.getOptions());
+          String name = FieldChecks.id("name", state.getName());
+          FieldChecks.id("owner.host", state.getOwner().getHost());
+          FieldChecks.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
+          VmRequestChecks.checked(state.getOptions());
           if (hasUnknownClaim(state) || resumesAsOwner(state)) {
-            notes.refresh(name); // the store may know more
+            recoveryRecords.refresh(name); // the store may know more
           }
           if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
             return service.read(vms -> vms.forHost(state));
@@ -59,14 +62,14 @@ public record OwnerService(
           if (state.getStep() == HostState.Step.STEP_CLAIM
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             service.waits().awaitRelease(name);
-            notes.requireResumable(name);
+            recoveryRecords.requireResumable(name);
           }
           if (state.getStep() != HostState.Step.STEP_REPORT
               && state.getStep() != HostState.Step.STEP_RELEASE) {
             sync.setOfHead(service.<VmOptions>read(vms -> vms.ofHead(name)));
           }
           if (state.getOwner().getRun() != 0
-              && !service.<Boolean>read(vms -> vms.view().has(Feature.VM_RUNS))) {
+              && !service.<Boolean>read(vms -> vms.view().has(FormatFeature.VM_RUNS))) {
             sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
           }
           CallScope scope = CallScope.current();
@@ -76,7 +79,7 @@ public record OwnerService(
                   scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
                   registry.deadline());
           if (state.getStep() == HostState.Step.STEP_RELEASE) {
-            var unusedWarning = notes.awaitBriefly(name);
+            var unusedWarning = recoveryRecords.awaitBriefly(name);
           }
           return service.read(vms -> vms.forHost(state));
         });

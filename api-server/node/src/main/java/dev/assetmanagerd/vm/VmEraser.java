@@ -1,6 +1,6 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;

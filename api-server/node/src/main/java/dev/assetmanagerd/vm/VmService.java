@@ -3,11 +3,11 @@ package dev.assetmanagerd.vm;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.asset.AssetReads;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.log.v1.Command;
@@ -19,14 +19,14 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.log.v1.UndeleteVm;
-import dev.assetmanagerd.manifest.SnapshotRequests;
-import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
-import dev.assetmanagerd.recovery.VmNotes;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.set.v1.FileUses;
 import dev.assetmanagerd.set.v1.GetSetResponse;
@@ -67,9 +67,9 @@ public record VmService(
     RegistryAccess registry,
     SetService sets,
     SignatureCheck signatures,
-    VmNotes notes,
+    RecoveryRecordWriter recoveryRecords,
     VmEraser eraser,
-    OwnerWaits waits,
+    VmOwnerWaiter waits,
     Clock clock,
     Executor threads)
     implements VmServiceGrpc.AsyncService {
@@ -89,11 +89,11 @@ public record VmService(
           if (request.getFrom().isEmpty() && !request.getDirectory().isEmpty()) {
             throw notAnAgent();
           }
-          Optional<String> original = Fields.vmOf(request.getFrom());
+          Optional<String> original = FieldChecks.vmOf(request.getFrom());
           original.ifPresent(waits::awaitRelease);
           boolean forksHead = original.isPresent() && request.getCheckpoint().isEmpty();
           if (forksHead) {
-            notes.requireResumable(Fields.id("from", original.get()));
+            recoveryRecords.requireResumable(FieldChecks.id("from", original.get()));
           }
           boolean ownerIsSilent = forksHead && !waits.awaitAcceptedSaves(original.get());
           return addHead(scope, request.getFrom(), plans -> plans.create(request, ownerIsSilent));
@@ -119,17 +119,17 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          EditVm edit = read(vms -> VmChanges.edit(vms, request));
-          if (!VmChanges.needsNewHead(request)) {
+          EditVm edit = read(vms -> VmChangeCommands.edit(vms, request));
+          if (!VmChangeCommands.needsNewHead(request)) {
             return propose(scope, Command.newBuilder().setEditVm(edit));
           }
           waits.awaitRelease(name);
-          notes.requireResumable(name);
+          recoveryRecords.requireResumable(name);
           GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
           FileUses disks =
               request.getImage().isEmpty()
                   ? FileUses.getDefaultInstance()
-                  : new SavedDisks(sets.files(), head).uses();
+                  : new SavedVolumeDetector(sets.files(), head).uses();
           return addHead(
               scope,
               request.getImage(),
@@ -144,13 +144,14 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          VmRequests.ownershipToken(request.getOwnershipToken());
+          VmRequestChecks.ownershipToken(request.getOwnershipToken());
           if (request.getForce()) {
             return propose(
                 scope,
                 Command.newBuilder()
                     .setForceRelease(
-                        this.<ForceRelease>read(vms -> VmChanges.forceRelease(vms, request))));
+                        this.<ForceRelease>read(
+                            vms -> VmChangeCommands.forceRelease(vms, request))));
           }
           waits.awaitRelease(name);
           Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
@@ -172,7 +173,9 @@ public record VmService(
             waits.awaitRelease(name);
           }
           if (request.getErase()) {
-            notes.reconciler().catchUp(); // a fork that only the store knows may share its blobs
+            recoveryRecords
+                .reconciler()
+                .catchUp(); // a fork that only the store knows may share its blobs
           }
           String uid = read(vms -> vms.checkedUid(name, request.getUid()));
           return propose(
@@ -206,18 +209,18 @@ public record VmService(
         request.getName(),
         response,
         (scope, name) -> {
-          if (request.getSnapshotIdsCount() > SnapshotRequests.MAX_SAVES) {
+          if (request.getSnapshotIdsCount() > SnapshotRequestChecks.MAX_SAVES) {
             throw ApiErrors.invalid(
-                "snapshot_ids", "may have at most " + SnapshotRequests.MAX_SAVES + " entries");
+                "snapshot_ids", "may have at most " + SnapshotRequestChecks.MAX_SAVES + " entries");
           }
-          request.getSnapshotIdsList().forEach(id -> Fields.id("snapshot_ids", id));
+          request.getSnapshotIdsList().forEach(id -> FieldChecks.id("snapshot_ids", id));
           return propose(
               scope,
               Command.newBuilder()
                   .setImportVm(
                       ImportVm.newBuilder()
                           .setName(name)
-                          .setOptions(VmRequests.checked(request.getOptions()))
+                          .setOptions(VmRequestChecks.checked(request.getOptions()))
                           .addAllSnapshotIds(request.getSnapshotIdsList())));
         });
   }
@@ -225,7 +228,7 @@ public record VmService(
   @Override
   public void getVm(GetVmRequest request, StreamObserver<VmResponse> response) {
     List<Warning> doubts = doubts();
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -233,7 +236,8 @@ public record VmService(
                 scope,
                 registry.deadline(),
                 view -> {
-                  return Warnings.add(views(view).get(Fields.id("name", asked.getName())), doubts)
+                  return Warnings.add(
+                          views(view).get(FieldChecks.id("name", asked.getName())), doubts)
                       .build();
                 }));
   }
@@ -241,7 +245,7 @@ public record VmService(
   @Override
   public void listVms(ListVmsRequest request, StreamObserver<ListVmsResponse> response) {
     List<Warning> doubts = doubts();
-    Answers.answer(
+    UnaryResponses.answer(
         request,
         response,
         (scope, asked) ->
@@ -252,7 +256,8 @@ public record VmService(
   }
 
   private List<Warning> doubts() {
-    return notes.ownership().refusal().map(WarningReason.STORE_NOT_OWNED::of).stream().toList();
+    return recoveryRecords.ownership().refusal().map(WarningReason.STORE_NOT_OWNED::of).stream()
+        .toList();
   }
 
   @Override
@@ -272,24 +277,24 @@ public record VmService(
 
   private void change(
       Message request, String name, StreamObserver<VmResponse> response, Change change) {
-    Answers.answerOn(
+    UnaryResponses.answerOn(
         threads,
         "name",
         response,
         () -> {
           CallScope scope = CallScope.current();
-          Fields.id("name", name);
+          FieldChecks.id("name", name);
           scope.asksFor(request);
-          notes.refresh(name);
+          recoveryRecords.refresh(name);
           Outcome outcome = makeOnce(scope, request, name, change);
-          List<Warning> warnings = new ArrayList<>(VmChanges.warningsOf(request, outcome));
-          if (VmChanges.movesNoBytes(request)) {
-            notes
+          List<Warning> warnings = new ArrayList<>(VmChangeCommands.warningsOf(request, outcome));
+          if (VmChangeCommands.movesNoBytes(request)) {
+            recoveryRecords
                 .awaitBriefly(name)
                 .map(WarningReason.RECOVERY_RECORD_DELAYED::of)
                 .ifPresent(warnings::add);
           } else {
-            notes.await(name);
+            recoveryRecords.await(name);
           }
           if (request instanceof DeleteVmRequest deletion && deletion.getErase()) {
             eraser.finish(name);
@@ -319,7 +324,7 @@ public record VmService(
           .orElseThrow(
               () ->
                   ErrorReason.of(e) == ErrorReason.VM_OWNED
-                      ? VmChanges.withOwner(e, request, read(vms -> vms.rows().get(name)))
+                      ? VmChangeCommands.withOwner(e, request, read(vms -> vms.rows().get(name)))
                       : e);
     }
   }
@@ -332,14 +337,15 @@ public record VmService(
    * @param source the set or channel that the head is made from; may be empty
    */
   private Outcome addHead(
-      CallScope scope, String source, Function<HeadPlans, HeadPlans.Plan> planner)
+      CallScope scope, String source, Function<VmHeadPlanner, VmHeadPlanner.Plan> planner)
       throws IOException {
-    HeadPlans.Plan plan = read(vms -> planner.apply(new HeadPlans(vms, signatures.policy())));
-    if (!source.isEmpty() && Fields.vmOf(source).isEmpty()) {
+    VmHeadPlanner.Plan plan =
+        read(vms -> planner.apply(new VmHeadPlanner(vms, signatures.policy())));
+    if (!source.isEmpty() && FieldChecks.vmOf(source).isEmpty()) {
       recordUse(source);
     }
     NewHead.Builder head = plan.head().toBuilder();
-    boolean identifies = registry.readLocal(view -> view.has(Feature.VM_IDENTITY));
+    boolean identifies = registry.readLocal(view -> view.has(FormatFeature.VM_IDENTITY));
     Outcome outcome =
         sets.addHead(
             scope,
@@ -358,12 +364,12 @@ public record VmService(
             registry.deadline());
   }
 
-  <T> T read(Function<VmViews, T> query) {
+  <T> T read(Function<VmDescriptions, T> query) {
     return registry.readLinearizableAndWait(registry.deadline(), view -> query.apply(views(view)));
   }
 
-  private VmViews views(RegistryView view) {
-    return new VmViews(view, clock.instant().getEpochSecond());
+  private VmDescriptions views(RegistryView view) {
+    return new VmDescriptions(view, clock.instant().getEpochSecond());
   }
 
   private static RuntimeException notAnAgent() {

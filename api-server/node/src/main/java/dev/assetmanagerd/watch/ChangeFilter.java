@@ -2,8 +2,8 @@ package dev.assetmanagerd.watch;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.VmSummary;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
@@ -36,11 +36,11 @@ record ChangeFilter(
     }
     return new ChangeFilter(
         Set.copyOf(request.getKindsList()),
-        Fields.anyType("type", request.getTypeValue()),
-        Fields.labels("label_selector", request.getLabelSelectorMap()),
+        FieldChecks.anyType("type", request.getTypeValue()),
+        FieldChecks.labels("label_selector", request.getLabelSelectorMap()),
         ids("ids", request.getIdsList()),
         ids("vm_names", request.getVmNamesList()),
-        Fields.text("vm_host", request.getVmHost(), Fields.MAX_NAME_CHARS),
+        FieldChecks.text("vm_host", request.getVmHost(), FieldChecks.MAX_NAME_CHARS),
         request.getBriefSnapshots());
   }
 
@@ -49,7 +49,7 @@ record ChangeFilter(
       throw ApiErrors.invalid(
           field, "has %d ids; at most %d are allowed".formatted(ids.size(), IDS_MAX));
     }
-    return ids.stream().map(id -> Fields.id(field, id)).collect(Collectors.toSet());
+    return ids.stream().map(id -> FieldChecks.id(field, id)).collect(Collectors.toSet());
   }
 
   boolean passes(Change change) {

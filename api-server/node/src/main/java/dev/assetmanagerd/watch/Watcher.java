@@ -1,7 +1,7 @@
 package dev.assetmanagerd.watch;
 
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.raft.ChangeHistory;
 import dev.assetmanagerd.raft.ChangeHistory.Position;
 import dev.assetmanagerd.watch.v1.Change;

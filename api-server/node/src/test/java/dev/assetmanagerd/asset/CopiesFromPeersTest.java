@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
@@ -92,7 +92,7 @@ class CopiesFromPeersTest {
     return new AssetFiles(
         StorageBackend.STORAGE_BACKEND_NFS,
         store,
-        new LocalCopies(Optional.of(cache), Map.of(), wanted -> List.of(lyingPeer())));
+        new RemoteAssetSources(Optional.of(cache), Map.of(), wanted -> List.of(lyingPeer())));
   }
 
   private BlobSource lyingPeer() {

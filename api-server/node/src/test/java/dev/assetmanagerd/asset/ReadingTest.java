@@ -1,9 +1,9 @@
 package dev.assetmanagerd.asset;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -16,13 +16,14 @@ import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.ListAssetsResponse;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.call.Pages;
+import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.AssetPage;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -181,7 +182,8 @@ class ReadingTest {
   @CsvSource({"0, 100", "1, 1", "1000, 1000", "1001, 1000", "2147483647, 1000"})
   void pageSizeHasADefaultAndAMaximum(int asked, int given) {
     assertThat(
-            AssetRequests.list(ListAssetsRequest.newBuilder().setPageSize(asked).build()).limit())
+            AssetRequestChecks.list(ListAssetsRequest.newBuilder().setPageSize(asked).build())
+                .limit())
         .isEqualTo(given);
   }
 
@@ -215,10 +217,10 @@ class ReadingTest {
                 })
             .toList();
 
-    AssetPage page = AssetReads.cutToMessageSize(new AssetPage(fat, null));
+    AssetPage page = AssetReads.truncateToMessageSize(new AssetPage(fat, null));
 
     int bytes = page.assets().stream().mapToInt(Asset::getSerializedSize).sum();
-    assertThat(bytes).isBetween(Pages.MAX_BYTES / 2, Pages.MAX_BYTES);
+    assertThat(bytes).isBetween(PageLimits.MAX_BYTES / 2, PageLimits.MAX_BYTES);
     Asset last = page.assets().get(page.assets().size() - 1);
     assertThat(page.next()).isEqualTo(new AssetCursor(last.getCreatedAt(), last.getId()));
   }
@@ -246,7 +248,7 @@ class ReadingTest {
   @Test
   void getUpdatesTheAccessTimeButListAndQueryDoNot() {
     Asset asset = service.upload(kernel("k").setId("k"), bytes(1, 1));
-    AccessTracker tracker = service.access();
+    AccessTimeTracker tracker = service.access();
     tracker.close(); // stops its timer, which could flush between two reads
     service.registry.pass(Duration.ofHours(1));
 

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.asset;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -16,8 +16,8 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.http.HttpSource;
@@ -87,7 +87,7 @@ class RegisteringByUrlTest {
     service =
         ServiceFixture.withCopies(
             directory,
-            new LocalCopies(
+            new RemoteAssetSources(
                 Optional.of(cache),
                 Map.of(StorageBackend.STORAGE_BACKEND_HTTP, source),
                 digest -> List.of()));
@@ -339,7 +339,7 @@ class RegisteringByUrlTest {
         new AssetFiles(
             StorageBackend.STORAGE_BACKEND_LOCAL,
             service.blobs,
-            new LocalCopies(
+            new RemoteAssetSources(
                 Optional.of(cache),
                 Map.of(StorageBackend.STORAGE_BACKEND_HTTP, source),
                 digest -> List.of()));

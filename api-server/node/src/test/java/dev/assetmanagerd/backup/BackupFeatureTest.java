@@ -21,7 +21,7 @@ import dev.assetmanagerd.registry.model.AuditQuery;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
 import dev.assetmanagerd.storage.s3.S3Encryption;
@@ -165,7 +165,7 @@ class BackupFeatureTest {
     Parts parts = parts(directory(kept), "");
     long leading = leading();
     parts.maker.makeIn(parts.place, leading);
-    BackupRegistry.withOrigin(
+    BackupCatalog.withOrigin(
             "BackupService/CreateBackup", () -> parts.maker.makeIn(parts.place, leading))
         .run();
 
@@ -270,12 +270,12 @@ class BackupFeatureTest {
           task.run();
           making.set(false);
         };
-    BackupPlace whole = directory(kept);
-    BackupPlace broken =
-        (BackupPlace)
+    BackupDestination whole = directory(kept);
+    BackupDestination broken =
+        (BackupDestination)
             Proxy.newProxyInstance(
-                BackupPlace.class.getClassLoader(),
-                new Class<?>[] {BackupPlace.class},
+                BackupDestination.class.getClassLoader(),
+                new Class<?>[] {BackupDestination.class},
                 (proxy, method, arguments) -> {
                   if (making.get()) {
                     throw new NoClassDefFoundError("a/class/of/ours");
@@ -328,8 +328,7 @@ class BackupFeatureTest {
     for (int i = 0; i < KEEP + 1; i++) {
       ids.add(before.maker.makeIn(before.place, leading()).getId());
     }
-    BackupRegistry registry =
-        new BackupRegistry(new TestContext(node).node.registry(), "restored-1");
+    BackupCatalog registry = new BackupCatalog(new TestContext(node).node.registry(), "restored-1");
     new BackupRetention(
             KEEP, Optional.empty(), registry, before.maker, () -> false, context.node.meters())
         .run(leading(), () -> true);
@@ -343,8 +342,8 @@ class BackupFeatureTest {
 
   @Test
   void filesOfBackupsThatTheNextLeaderHasDroppedAreDeleted() throws Exception {
-    BackupRegistry registry = new BackupRegistry(new TestContext(node).node.registry(), "");
-    BackupPlace late =
+    BackupCatalog registry = new BackupCatalog(new TestContext(node).node.registry(), "");
+    BackupDestination late =
         new ForwardingPlace(directory(kept)) {
           @Override
           public void put(Path file, String location, BackupManifest.Part part) throws IOException {
@@ -363,7 +362,7 @@ class BackupFeatureTest {
 
   @Test
   void errorsNameTheFullFileSystem() throws Exception {
-    BackupPlace full =
+    BackupDestination full =
         new ForwardingPlace(directory(kept)) {
           @Override
           public void put(Path file, String location, BackupManifest.Part part) throws IOException {
@@ -427,8 +426,8 @@ class BackupFeatureTest {
   @Test
   void backupsCanBeStoredInABucket() throws Exception {
     S3Server server = S3Server.shared();
-    try (S3Place place =
-        new S3Place(
+    try (S3BackupDestination place =
+        new S3BackupDestination(
             new S3Options(
                 server.newBucket(),
                 "us-east-1",
@@ -464,10 +463,10 @@ class BackupFeatureTest {
   }
 
   /** A place that passes all calls on to another one. */
-  private static class ForwardingPlace implements BackupPlace {
-    private final BackupPlace place;
+  private static class ForwardingPlace implements BackupDestination {
+    private final BackupDestination place;
 
-    ForwardingPlace(BackupPlace place) {
+    ForwardingPlace(BackupDestination place) {
       this.place = place;
     }
 
@@ -519,7 +518,7 @@ class BackupFeatureTest {
 
   /** A directory on a disk that corrupts files. */
   private static final class FlippingPlace extends ForwardingPlace {
-    FlippingPlace(BackupPlace place) {
+    FlippingPlace(BackupDestination place) {
       super(place);
     }
 
@@ -541,7 +540,7 @@ class BackupFeatureTest {
     private final CountDownLatch asked = new CountDownLatch(1);
     private final CountDownLatch answers = new CountDownLatch(1);
 
-    SilentPlace(BackupPlace place) {
+    SilentPlace(BackupDestination place) {
       super(place);
     }
 
@@ -576,8 +575,8 @@ class BackupFeatureTest {
   }
 
   private record Parts(
-      BackupPlace place,
-      BackupRegistry registry,
+      BackupDestination place,
+      BackupCatalog registry,
       BackupMaker maker,
       BackupRetention retention,
       ScheduledBackups scheduled) {}
@@ -589,13 +588,13 @@ class BackupFeatureTest {
     parts.retention.run(leading, () -> true);
   }
 
-  private Parts parts(BackupPlace place, String lineage) throws Exception {
-    BackupOptions options =
-        new BackupOptions(
+  private Parts parts(BackupDestination place, String lineage) throws Exception {
+    BackupSettings options =
+        new BackupSettings(
             "testing", lineage, "1.2.3", root.resolve("work"), Duration.ofHours(1), KEEP);
     context = new TestContext(node);
     Meters meters = context.node.meters();
-    BackupRegistry registry = new BackupRegistry(new TestContext(node).node.registry(), lineage);
+    BackupCatalog registry = new BackupCatalog(new TestContext(node).node.registry(), lineage);
     Clock clock =
         new Clock() {
           @Override
@@ -630,9 +629,9 @@ class BackupFeatureTest {
     return new Parts(place, registry, maker, retention, scheduled);
   }
 
-  private static DirectoryPlace directory(Path path) {
-    return new DirectoryPlace(
-        path, new BoundedSteps("backups", 4, Duration.ofSeconds(20), System::nanoTime));
+  private static DirectoryBackupDestination directory(Path path) {
+    return new DirectoryBackupDestination(
+        path, new TimeLimitedIoRunner("backups", 4, Duration.ofSeconds(20), System::nanoTime));
   }
 
   private List<Backup> known() {

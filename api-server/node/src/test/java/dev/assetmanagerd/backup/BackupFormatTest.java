@@ -60,7 +60,8 @@ class BackupFormatTest {
     assertThat(manifest.blobCount()).isEqualTo(10);
     assertThat(RegistryDatabase.inspect(read.registry(), RegistryView::stateHash)).isEqualTo(hash);
     List<String> blobs = new ArrayList<>();
-    BlobList.read(read.blobs(), blob -> blobs.add(blob.blob().location() + " " + blob.sizeBytes()));
+    BackupBlobList.read(
+        read.blobs(), blob -> blobs.add(blob.blob().location() + " " + blob.sizeBytes()));
     assertThat(blobs).hasSize(10).contains("blobs/0 1000", "blobs/9 1000");
   }
 
@@ -110,7 +111,9 @@ class BackupFormatTest {
 
   @Test
   void errorsNameTheDamagedEntry() throws IOException {
-    for (String name : List.of(BackupEntries.REGISTRY, BackupEntries.BLOBS, BackupEntries.SUMS)) {
+    for (String name :
+        List.of(
+            BackupArchiveEntries.REGISTRY, BackupArchiveEntries.BLOBS, BackupArchiveEntries.SUMS)) {
       byte[] changed =
           repacked(
               name,
@@ -122,7 +125,7 @@ class BackupFormatTest {
           .as("a bit of %s flipped", name)
           .isInstanceOf(BadBackupException.class)
           .hasMessageContaining(name)
-          .hasMessageContaining(name.equals(BackupEntries.SUMS) ? "digest" : "SHA-256");
+          .hasMessageContaining(name.equals(BackupArchiveEntries.SUMS) ? "digest" : "SHA-256");
     }
   }
 
@@ -171,11 +174,11 @@ class BackupFormatTest {
   void missingMisplacedOrExtraEntriesAreRefused() throws IOException {
     Map<String, byte[]> entries = entries();
     Map<String, byte[]> fewer = new LinkedHashMap<>(entries);
-    fewer.remove(BackupEntries.BLOBS);
+    fewer.remove(BackupArchiveEntries.BLOBS);
     assertThatThrownBy(() -> read(packed(fewer)))
         .hasMessage("the backup is damaged: it has \"SHA256SUMS\" instead of blobs.jsonl");
     Map<String, byte[]> cut = new LinkedHashMap<>(entries);
-    cut.remove(BackupEntries.SUMS);
+    cut.remove(BackupArchiveEntries.SUMS);
     assertThatThrownBy(() -> read(packed(cut)))
         .hasMessage("the backup is truncated: it has no SHA256SUMS");
     Map<String, byte[]> more = new LinkedHashMap<>(entries);
@@ -231,10 +234,10 @@ class BackupFormatTest {
     }
     assertThat(entries.keySet())
         .containsExactly(
-            BackupEntries.MANIFEST,
-            BackupEntries.REGISTRY,
-            BackupEntries.BLOBS,
-            BackupEntries.SUMS);
+            BackupArchiveEntries.MANIFEST,
+            BackupArchiveEntries.REGISTRY,
+            BackupArchiveEntries.BLOBS,
+            BackupArchiveEntries.SUMS);
     return entries;
   }
 
@@ -245,21 +248,22 @@ class BackupFormatTest {
   }
 
   private byte[] withManifest(java.util.function.Consumer<JsonObject> change) throws IOException {
-    return repacked(BackupEntries.MANIFEST, content -> changed(content, change));
+    return repacked(BackupArchiveEntries.MANIFEST, content -> changed(content, change));
   }
 
   private byte[] withManifestAndSums(java.util.function.Consumer<JsonObject> change)
       throws IOException {
     Map<String, byte[]> entries = entries();
-    entries.computeIfPresent(BackupEntries.MANIFEST, (key, content) -> changed(content, change));
+    entries.computeIfPresent(
+        BackupArchiveEntries.MANIFEST, (key, content) -> changed(content, change));
     StringBuilder sums = new StringBuilder();
     entries.forEach(
         (name, content) -> {
-          if (!name.equals(BackupEntries.SUMS)) {
-            sums.append(BackupCopy.sha256(content)).append("  ").append(name).append('\n');
+          if (!name.equals(BackupArchiveEntries.SUMS)) {
+            sums.append(StagedBackup.sha256(content)).append("  ").append(name).append('\n');
           }
         });
-    entries.put(BackupEntries.SUMS, sums.toString().getBytes(StandardCharsets.UTF_8));
+    entries.put(BackupArchiveEntries.SUMS, sums.toString().getBytes(StandardCharsets.UTF_8));
     return packed(entries);
   }
 

@@ -18,7 +18,7 @@ import java.time.Instant;
 
 /** A registry with some assets and leases, to make backups of. */
 final class SampleRegistry implements AutoCloseable {
-  static final BackupCopy.Origin ORIGIN = new BackupCopy.Origin("testing", "", "1.2.3");
+  static final StagedBackup.Origin ORIGIN = new StagedBackup.Origin("testing", "", "1.2.3");
   static final Instant MADE_AT = Instant.parse("2026-11-23T12:00:00Z");
   static final String ID = "01JZZZZZZZZZZZZZZZZZZZZZZZ";
 
@@ -62,8 +62,8 @@ final class SampleRegistry implements AutoCloseable {
         .build();
   }
 
-  BackupCopy copy() throws IOException {
-    return BackupCopy.take(
+  StagedBackup copy() throws IOException {
+    return StagedBackup.take(
         ID, ORIGIN, database::copyTo, MADE_AT, Files.createTempDirectory(directory, "copy"));
   }
 

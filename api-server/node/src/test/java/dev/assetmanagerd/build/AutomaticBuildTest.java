@@ -1,8 +1,8 @@
 package dev.assetmanagerd.build;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -27,7 +27,7 @@ import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AssetQuery;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -424,7 +424,7 @@ class AutomaticBuildTest {
 
   @Test
   void tooManyUnfinishedBuildsAreRefused() {
-    for (int i = 1; i < Builds.MAX_UNFINISHED; i++) {
+    for (int i = 1; i < BuildWaiter.MAX_UNFINISHED; i++) {
       RequestBuild.Builder other =
           RequestBuild.newBuilder()
               .setKey("%064x".formatted(i))

@@ -18,7 +18,7 @@ import dev.assetmanagerd.builderd.v1.InitStrategy;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.leader.JobRunner;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Build.State;
@@ -26,6 +26,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import java.nio.charset.StandardCharsets;
@@ -82,7 +83,7 @@ class BuildCoordinatorTest {
 
   private TestContext coordinator(BuildSettings settings, LongSupplier nanoTime) {
     TestContext context = new TestContext(registry);
-    runner = context.node.leaderJob("coordinator", Schedule.every(Duration.ofMillis(10)));
+    runner = context.node.leaderJob("coordinator", JobSchedule.every(Duration.ofMillis(10)));
     var results = new BuildResults(settings, context.node.registry(), this::register, worker);
     runner.start(new BuildCoordinator(context.node, settings, builderd, results, runner, nanoTime));
     return context;

@@ -17,7 +17,7 @@ import dev.assetmanagerd.builderd.v1.CreateBuildRequest;
 import dev.assetmanagerd.builderd.v1.CreateBuildResponse;
 import dev.assetmanagerd.builderd.v1.GetBuildRequest;
 import dev.assetmanagerd.builderd.v1.GetBuildResponse;
-import dev.assetmanagerd.telemetry.BuildTraces;
+import dev.assetmanagerd.telemetry.raft.BuildTraces;
 import io.grpc.Status;
 import java.io.IOException;
 import java.net.InetAddress;

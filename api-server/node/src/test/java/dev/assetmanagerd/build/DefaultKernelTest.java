@@ -6,14 +6,14 @@ import static org.awaitility.Awaitility.await;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.asset.LeaderRegistrar;
+import dev.assetmanagerd.asset.LeaderAssetRegistrar;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.TestContext;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.image.KernelImageTest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
@@ -38,7 +38,7 @@ class DefaultKernelTest {
   @TempDir Path directory;
   private LocalRegistry registry;
   private SharedDirectoryBlobStore blobs;
-  private LeaderRegistrar registrar;
+  private LeaderAssetRegistrar registrar;
   private TestContext kernel;
 
   @BeforeEach
@@ -46,16 +46,16 @@ class DefaultKernelTest {
     registry = new LocalRegistry(directory.resolve("registry.db"));
     blobs = SharedDirectoryBlobStore.open(directory.resolve("blobs"), "n1");
     registrar =
-        new LeaderRegistrar(
+        new LeaderAssetRegistrar(
             new RegistryAccess(registry, Duration.ofSeconds(10), Runnable::run),
             blobs,
-            LocalCopies.none(),
+            RemoteAssetSources.none(),
             SignatureCheck.none(),
             new AssetSettings(
                 StorageBackend.STORAGE_BACKEND_LOCAL,
                 10L << 30,
                 Duration.ofMinutes(30),
-                ImageCheck.WARN));
+                ImageCheckMode.WARN));
     kernel = startJob();
   }
 

@@ -1,7 +1,8 @@
 package dev.assetmanagerd.build;
 
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.settings.BuildSettings;
 import java.net.URI;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -29,7 +30,7 @@ public final class TestBuilds {
   }
 
   /** Calls can wait for builds here, but nothing runs the builds. The thread ends on close. */
-  public static Builds waiters(ReplicatedRegistry registry, boolean enabled) {
+  public static BuildWaiter waiters(ReplicatedRegistry registry, boolean enabled) {
     ScheduledExecutorService thread =
         Executors.newSingleThreadScheduledExecutor(
             task -> {
@@ -37,7 +38,7 @@ public final class TestBuilds {
               daemon.setDaemon(true);
               return daemon;
             });
-    return new Builds(
+    return new BuildWaiter(
         settings(enabled),
         new RegistryAccess(registry, Duration.ofSeconds(10), Runnable::run),
         thread,

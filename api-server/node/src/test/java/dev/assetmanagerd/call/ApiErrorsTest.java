@@ -2,6 +2,7 @@ package dev.assetmanagerd.call;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.registry.model.RegistryClosedException;
 import dev.assetmanagerd.registry.model.RegistryException;
 import io.grpc.Status;

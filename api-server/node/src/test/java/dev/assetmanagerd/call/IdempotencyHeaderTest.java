@@ -1,10 +1,10 @@
 package dev.assetmanagerd.call;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.header;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.messages;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.header;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.messages;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -23,7 +23,7 @@ import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.IdempotencyKey;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -111,15 +111,17 @@ class IdempotencyHeaderTest {
     CallHeaders plain = CallHeaders.none();
     CallHeaders inSession = CallHeaders.of(header("assetmanager-session", "s1"));
     CallHeaders kept = CallHeaders.of(header("assetmanager-lease-ttl", "0s"));
-    OnceKey first = OnceKey.of("k", "S/Acquire", plain, acquire("vm-1").build());
+    CallIdempotencyKey first =
+        CallIdempotencyKey.of("k", "S/Acquire", plain, acquire("vm-1").build());
 
-    assertThat(OnceKey.of("k", "S/Acquire", plain, acquire("vm-1").build())).isEqualTo(first);
+    assertThat(CallIdempotencyKey.of("k", "S/Acquire", plain, acquire("vm-1").build()))
+        .isEqualTo(first);
     assertThat(
             List.of(
-                OnceKey.of("k", "S/Acquire", plain, acquire("vm-2").build()),
-                OnceKey.of("k", "S/Other", plain, acquire("vm-1").build()),
-                OnceKey.of("k", "S/Acquire", inSession, acquire("vm-1").build()),
-                OnceKey.of("k", "S/Acquire", kept, acquire("vm-1").build())))
+                CallIdempotencyKey.of("k", "S/Acquire", plain, acquire("vm-2").build()),
+                CallIdempotencyKey.of("k", "S/Other", plain, acquire("vm-1").build()),
+                CallIdempotencyKey.of("k", "S/Acquire", inSession, acquire("vm-1").build()),
+                CallIdempotencyKey.of("k", "S/Acquire", kept, acquire("vm-1").build())))
         .doesNotContain(first)
         .doesNotHaveDuplicates();
   }

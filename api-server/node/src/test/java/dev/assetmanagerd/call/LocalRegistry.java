@@ -10,7 +10,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
-import dev.assetmanagerd.raft.Committed;
+import dev.assetmanagerd.raft.CommittedOutcome;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryDatabase;
@@ -83,7 +83,8 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
   }
 
   @Override
-  public synchronized CompletableFuture<Committed> propose(Command command, Deadline deadline) {
+  public synchronized CompletableFuture<CommittedOutcome> propose(
+      Command command, Deadline deadline) {
     if (failure != null) {
       return CompletableFuture.failedFuture(failure);
     }
@@ -95,7 +96,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
     Command stamped = stamped(command);
     List<Outcome> outcomes = apply(List.of(stamped));
     applied.add(stamped);
-    return CompletableFuture.completedFuture(new Committed(outcomes.get(0), index));
+    return CompletableFuture.completedFuture(new CommittedOutcome(outcomes.get(0), index));
   }
 
   private Command stamped(Command command) {

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.call;
 
-import static dev.assetmanagerd.server.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 

@@ -6,11 +6,11 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.cluster.member.ClusterTrail;
+import dev.assetmanagerd.cluster.member.ClusterChangeAudit;
 import dev.assetmanagerd.cluster.member.FormatUpgrade;
 import dev.assetmanagerd.cluster.member.LeadershipTransfer;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc.ClusterServiceBlockingStub;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
@@ -31,7 +31,7 @@ import dev.assetmanagerd.raft.PeerSpec;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.BindableService;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
@@ -59,7 +59,7 @@ class ClusterGrpcServiceTest {
   private final LogLevels logLevels = new LogLevels("WARN", System::nanoTime);
   private Server n2Server;
   private Server n1Server;
-  private NodeLinks links;
+  private NodeConnections links;
   private ManagedChannel channel;
   private List<PeerSpec> members = List.of();
 
@@ -77,7 +77,7 @@ class ClusterGrpcServiceTest {
     PeerSpec self = new PeerSpec("n1", "127.0.0.1:11", "127.0.0.1:12");
     PeerSpec other = new PeerSpec("n2", "127.0.0.1:21", "127.0.0.1:" + n2Server.getPort());
     PeerSpec down = new PeerSpec("n3", "127.0.0.1:31", "127.0.0.1:1");
-    links = new NodeLinks(List.of(other, down), ChannelSecurity.PLAIN);
+    links = new NodeConnections(List.of(other, down), ConnectionSecurity.PLAIN);
     members = List.of(self, other, down);
     MemberStatuses statuses = new MemberStatuses("n1", () -> members, n1, links);
     n1Server =
@@ -91,8 +91,8 @@ class ClusterGrpcServiceTest {
                 new FormatUpgrade(statuses, n1),
                 null,
                 n1.aloneChecked(),
-                new ClusterTrail(registry),
-                new LogCalls("n1", logLevels)));
+                new ClusterChangeAudit(registry),
+                new LogLevelCalls("n1", logLevels)));
     channel =
         NettyChannelBuilder.forAddress("127.0.0.1", n1Server.getPort()).usePlaintext().build();
   }

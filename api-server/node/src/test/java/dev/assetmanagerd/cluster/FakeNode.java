@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cluster;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.replica.ReplicaCheck;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.node.v1.Foundation;
@@ -10,7 +10,7 @@ import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.ClusterName;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.Optional;
@@ -64,7 +64,7 @@ public final class FakeNode implements LocalNode {
         "alone",
         List::of,
         this,
-        new NodeLinks(List.of(), ChannelSecurity.PLAIN),
+        new NodeConnections(List.of(), ConnectionSecurity.PLAIN),
         Runnable::run,
         System::nanoTime,
         new TestContext().node.meters());

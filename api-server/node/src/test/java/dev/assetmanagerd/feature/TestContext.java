@@ -1,10 +1,10 @@
 package dev.assetmanagerd.feature;
 
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.telemetry.Meters;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Clock;
@@ -17,7 +17,7 @@ public final class TestContext implements AutoCloseable {
   public final NodeContext node;
 
   private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
 
   /** For features that do not use the registry. */
   public TestContext() {

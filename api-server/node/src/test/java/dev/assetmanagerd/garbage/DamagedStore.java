@@ -4,7 +4,7 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.StoreFiles;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.channels.Channels;
@@ -49,7 +49,7 @@ public final class DamagedStore implements BlobStore {
     beforeSetAside = task;
   }
 
-  /** Makes {@link #setAside} fail after it has succeeded, as if its answer were lost. */
+  /** Makes {@link #quarantine} fail after it has succeeded, as if its answer were lost. */
   public void loseAnswers() {
     losingAnswers = true;
   }
@@ -101,15 +101,15 @@ public final class DamagedStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside() {
-    return store.canSetAside();
+  public boolean canQuarantine() {
+    return store.canQuarantine();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong) throws IOException {
+  public boolean quarantine(BlobStat wrong) throws IOException {
     use();
     beforeSetAside.run();
-    boolean done = store.setAside(wrong);
+    boolean done = store.quarantine(wrong);
     if (losingAnswers) {
       throw new BlobStoreUnavailableException("S3 bucket", "no answer", null);
     }
@@ -164,7 +164,7 @@ public final class DamagedStore implements BlobStore {
   }
 
   @Override
-  public StoreFiles files() throws IOException {
+  public StoreMetadataFiles files() throws IOException {
     return store.files();
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -18,7 +18,7 @@ import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.RegisterAsset;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -213,7 +213,7 @@ class ExplainingTest {
     "600000, 6d 22h"
   })
   void durationsHaveAtMostTwoUnits(long seconds, String text) {
-    assertThat(Spans.text(seconds)).isEqualTo(text);
+    assertThat(DurationFormatter.text(seconds)).isEqualTo(text);
   }
 
   private void endExpiredLeases() {

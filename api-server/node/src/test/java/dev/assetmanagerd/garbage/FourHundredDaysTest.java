@@ -1,9 +1,9 @@
 package dev.assetmanagerd.garbage;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -23,7 +23,7 @@ import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
 import dev.assetmanagerd.leader.JobSteps;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.UploadSetRequest;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
@@ -9,7 +9,7 @@ import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.garbage;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -17,8 +17,8 @@ import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse.OrphanBlob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.ReserveBlob;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.storage.blob.StoreFiles;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -315,7 +315,7 @@ class SweepingTest {
     service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("k0").build());
     service.close();
     if (detected) {
-      StoreFiles files = service.blobs.files();
+      StoreMetadataFiles files = service.blobs.files();
       files.put(files.list(".notes/position/").get(0), "1000".getBytes(StandardCharsets.UTF_8));
     }
     start(Map.of("UNDELETE_WINDOW", "1h", "GC_ENABLED", "" + collecting));

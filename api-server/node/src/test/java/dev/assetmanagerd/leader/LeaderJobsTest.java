@@ -18,8 +18,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class LeaderJobsTest {
-  private static final Schedule OFTEN = Schedule.every(Duration.ofMillis(1));
-  private static final Schedule ONCE = Schedule.every(Duration.ofDays(1));
+  private static final JobSchedule OFTEN = JobSchedule.every(Duration.ofMillis(1));
+  private static final JobSchedule ONCE = JobSchedule.every(Duration.ofDays(1));
 
   private final TestContext context = new TestContext();
   private final LeaderJobs leader = context.leader;
@@ -141,10 +141,11 @@ class LeaderJobsTest {
   void schedulesComputeTheirDelays() {
     Duration hour = Duration.ofHours(1);
     Duration took = Duration.ofMinutes(10);
-    assertThat(Schedule.spread(hour).firstDelay(0)).hasMinutes(1);
-    assertThat(Schedule.spread(hour).firstDelay(1)).hasMinutes(6);
-    assertThat(Schedule.every(hour).nextDelay(Integer.MAX_VALUE, took)).hasMinutes(60);
-    assertThat(Schedule.every(hour).fromStartToStart().nextDelay(0, took)).hasMinutes(50);
-    assertThat(Schedule.withBackoff(Backoff.ofMillis(100, 2000)).nextDelay(2, took)).hasMillis(400);
+    assertThat(JobSchedule.spread(hour).firstDelay(0)).hasMinutes(1);
+    assertThat(JobSchedule.spread(hour).firstDelay(1)).hasMinutes(6);
+    assertThat(JobSchedule.every(hour).nextDelay(Integer.MAX_VALUE, took)).hasMinutes(60);
+    assertThat(JobSchedule.every(hour).fromStartToStart().nextDelay(0, took)).hasMinutes(50);
+    assertThat(JobSchedule.withBackoff(Backoff.ofMillis(100, 2000)).nextDelay(2, took))
+        .hasMillis(400);
   }
 }

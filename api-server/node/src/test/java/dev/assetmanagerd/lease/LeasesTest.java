@@ -1,8 +1,8 @@
 package dev.assetmanagerd.lease;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -19,7 +19,7 @@ import dev.assetmanagerd.lease.v1.ListLeasesResponse;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.lease.v1.RenewLeasesRequest;
 import dev.assetmanagerd.lease.v1.RenewLeasesResponse;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;

@@ -135,12 +135,12 @@ class PullFormatsTest {
   @Test
   void headerMayHaveSeveralChallenges() {
     assertThat(
-            Challenge.parse(
+            AuthChallenge.parse(
                 "Negotiate, Basic realm=\"a \\\"b\\\", Bearer\", BEARER Realm = \"https://r/t?a=b\",service=r:5000"))
         .containsExactly(
-            new Challenge("negotiate", Map.of()),
-            new Challenge("basic", Map.of("realm", "a \"b\", Bearer")),
-            new Challenge("bearer", Map.of("realm", "https://r/t?a=b", "service", "r:5000")));
-    assertThat(Challenge.parse("Bearer realm=\"" + "a\\b".repeat(5000) + "\"")).hasSize(1);
+            new AuthChallenge("negotiate", Map.of()),
+            new AuthChallenge("basic", Map.of("realm", "a \"b\", Bearer")),
+            new AuthChallenge("bearer", Map.of("realm", "https://r/t?a=b", "service", "r:5000")));
+    assertThat(AuthChallenge.parse("Bearer realm=\"" + "a\\b".repeat(5000) + "\"")).hasSize(1);
   }
 }

@@ -17,20 +17,20 @@ class ExpectedStoreTest {
     String marker = "000001-old";
     BlobStore store = SharedDirectoryBlobStore.open(root, "n1");
     ExpectedStore expected = new ExpectedStore(List.of(marker), List.of("one", "two"));
-    Markers.read(store.files()).put(marker, "this cluster", "");
+    StoreOwnerMarkers.read(store.files()).put(marker, "this cluster", "");
     assertThat(expected.mismatch(store).orElseThrow()).contains("wrong store");
 
     Path blob = Files.writeString(root.resolve("one"), "an image");
     assertThat(expected.mismatch(store)).isEmpty();
 
-    Markers.read(store.files()).markVerified(marker);
+    StoreOwnerMarkers.read(store.files()).markVerified(marker);
     Files.delete(blob);
     assertThat(expected.mismatch(store)).isEmpty();
   }
 
   @Test
   void clusterWithoutDataIsNotToldThatItHasLostAny(@TempDir Path root) throws IOException {
-    ExpectedStore expected = new ExpectedStore(List.of(Markers.newMarker(1)), List.of());
+    ExpectedStore expected = new ExpectedStore(List.of(StoreOwnerMarkers.newMarker(1)), List.of());
 
     assertThat(expected.mismatch(SharedDirectoryBlobStore.open(root, "n1")).orElseThrow())
         .contains("wrong store", "still writing its marker")

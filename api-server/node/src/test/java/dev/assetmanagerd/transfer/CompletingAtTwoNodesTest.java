@@ -1,28 +1,28 @@
 package dev.assetmanagerd.transfer;
 
-import static dev.assetmanagerd.server.ServiceFixture.PART_BYTES;
-import static dev.assetmanagerd.server.ServiceFixture.UPLOAD_LIMITS;
-import static dev.assetmanagerd.server.ServiceFixture.UPLOAD_TTL;
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.PART_BYTES;
+import static dev.assetmanagerd.server.node.ServiceFixture.UPLOAD_LIMITS;
+import static dev.assetmanagerd.server.node.ServiceFixture.UPLOAD_TTL;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.call.CallReads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.image.ImageCheck;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.OpenUploadRequest;
@@ -116,7 +116,7 @@ class CompletingAtTwoNodesTest {
     return id;
   }
 
-  private UploadCompletion ofSecondNode(BlobParts parts) {
+  private UploadCompletion ofSecondNode(UploadPartStore parts) {
     RegistryAccess registry =
         new RegistryAccess(first.registry, Duration.ofSeconds(10), Runnable::run);
     AssetSettings assets =
@@ -124,7 +124,7 @@ class CompletingAtTwoNodesTest {
             StorageBackend.STORAGE_BACKEND_LOCAL,
             10L << 30,
             Duration.ofMinutes(30),
-            ImageCheck.WARN);
+            ImageCheckMode.WARN);
     TransferSettings settings =
         new TransferSettings(parts, Optional::empty, UPLOAD_TTL, PART_BYTES, UPLOAD_LIMITS);
     Clock clock = Clock.systemUTC();
@@ -134,8 +134,8 @@ class CompletingAtTwoNodesTest {
         registry,
         assets,
         settings,
-        new OpenUploads(registry, assets, settings, quotas, SignatureCheck.none()),
-        new BlobPublisher(
+        new ResumableUploads(registry, assets, settings, quotas, SignatureCheck.none()),
+        new UploadCommitter(
             registry,
             first.blobs,
             image -> {},
@@ -144,7 +144,7 @@ class CompletingAtTwoNodesTest {
             Duration.ofMinutes(1),
             FailPoints.off()),
         new UploadSpools(first.blobs, assets, "n2", timer, timer),
-        new CallReads(timer),
+        new CancellableBlobReads(timer),
         FailPoints.off());
   }
 
@@ -157,7 +157,8 @@ class CompletingAtTwoNodesTest {
    *
    * @param beforeReading the task
    */
-  private record WatchedParts(BlobParts parts, Runnable beforeReading) implements BlobParts {
+  private record WatchedParts(UploadPartStore parts, Runnable beforeReading)
+      implements UploadPartStore {
     @Override
     public void putPart(String uploadId, String partId, Path staged, long sizeBytes)
         throws IOException {

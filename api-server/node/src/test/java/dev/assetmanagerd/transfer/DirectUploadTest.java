@@ -1,9 +1,9 @@
 package dev.assetmanagerd.transfer;
 
-import static dev.assetmanagerd.server.ServiceFixture.UPLOAD_TTL;
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.UPLOAD_TTL;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -11,9 +11,9 @@ import static org.awaitility.Awaitility.await;
 import com.google.common.util.concurrent.ListenableFuture;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.server.ObjectStoreFixture;
-import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
@@ -407,8 +407,8 @@ class DirectUploadTest {
   }
 
   private static List<String> leftovers(ObjectStoreFixture node) throws IOException {
-    try (Stream<BlobParts.Upload> uploads = node.store.parts().listUploads()) {
-      return uploads.map(BlobParts.Upload::uploadId).toList();
+    try (Stream<UploadPartStore.Upload> uploads = node.store.parts().listUploads()) {
+      return uploads.map(UploadPartStore.Upload::uploadId).toList();
     }
   }
 

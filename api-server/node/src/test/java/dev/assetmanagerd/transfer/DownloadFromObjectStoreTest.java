@@ -1,14 +1,14 @@
 package dev.assetmanagerd.transfer;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.server.ObjectStoreFixture;
+import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import io.grpc.Status;
 import java.io.IOException;

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.transfer;
 
-import static dev.assetmanagerd.server.ServiceFixture.PART_BYTES;
-import static dev.assetmanagerd.server.ServiceFixture.UPLOAD_TTL;
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.sha256;
+import static dev.assetmanagerd.server.node.ServiceFixture.PART_BYTES;
+import static dev.assetmanagerd.server.node.ServiceFixture.UPLOAD_TTL;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -13,9 +13,9 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.transfer.v1.AbortUploadRequest;
 import dev.assetmanagerd.transfer.v1.CompleteUploadRequest;
@@ -100,7 +100,7 @@ class ResumableUploadTest {
             other,
             Map.of(),
             SharedDirectoryBlobStore.open(other.resolve("blobs"), "n1"),
-            LocalCopies.none(),
+            RemoteAssetSources.none(),
             transfers ->
                 new TransferSettings(
                     transfers.parts(),

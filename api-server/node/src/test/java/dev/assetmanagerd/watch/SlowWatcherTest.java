@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.raft.ChangeHistory;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
@@ -34,8 +34,8 @@ class SlowWatcherTest {
     }
     history.applied(100);
     try (ServiceFixture node = ServiceFixture.in(one);
-        Watches watches =
-            new Watches(node.registry, history, () -> OptionalLong.of(0), nanos::get);
+        WatchDispatcher watches =
+            new WatchDispatcher(node.registry, history, () -> OptionalLong.of(0), nanos::get);
         ServiceFixture server =
             ServiceFixture.in(other, () -> WatchServiceGrpc.bindService(watches))) {
       Iterator<WatchAssetsResponse> stream =

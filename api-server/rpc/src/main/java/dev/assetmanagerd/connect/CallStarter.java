@@ -56,12 +56,12 @@ final class CallStarter {
    * @param received for the bytes of requests, until their handlers have taken the messages
    * @param decoding for decoding these bytes into messages
    */
-  record Memory(MemoryBudget received, MemoryBudget decoding) {}
+  record Memory(RequestMemoryBudget received, RequestMemoryBudget decoding) {}
 
   private record Negotiated(
       @Nullable Duration timeout, Compression request, Compression response) {}
 
-  private final WideWindows windows = new WideWindows();
+  private final Http2UploadWindows windows = new Http2UploadWindows();
   private final Limits limits;
   private final Memory ofClients;
   private final Memory ofNodes;
@@ -90,7 +90,7 @@ final class CallStarter {
 
   HttpResponse start(
       RpcMethod method,
-      RequestForm form,
+      RequestProtocol form,
       ServiceRequestContext ctx,
       HttpRequest request,
       BiConsumer<RpcServerCall, HttpResponse> started) {
@@ -99,7 +99,7 @@ final class CallStarter {
     }
     // If both sides stream, a handler that cannot send stops reading.
     boolean bidirectional = method.requestStreaming() && method.responseStreaming();
-    SendBudget.Account account =
+    ResponseMemoryBudget.Account account =
         unsent.open(
             ctx, bidirectional ? ctx.config().server().config().http2InitialStreamWindowSize() : 0);
     return start(method, form, ctx, request, account, started);
@@ -108,10 +108,10 @@ final class CallStarter {
   /** Starts one of several calls that share the account of an HTTP response. */
   HttpResponse start(
       RpcMethod method,
-      RequestForm form,
+      RequestProtocol form,
       ServiceRequestContext ctx,
       HttpRequest request,
-      SendBudget.Account account,
+      ResponseMemoryBudget.Account account,
       BiConsumer<RpcServerCall, HttpResponse> started) {
     // The call has its own deadline and limits.
     ctx.clearRequestTimeout();
@@ -131,7 +131,7 @@ final class CallStarter {
     ResponseWriter writer = writer(method, form, negotiated.response());
     RpcServerCall call =
         new RpcServerCall(
-            new CallParts(
+            new CallComponents(
                 method,
                 form.codec(),
                 writer,
@@ -169,7 +169,7 @@ final class CallStarter {
     return new Negotiated(format.timeout(headers), request, response);
   }
 
-  private ResponseWriter writer(RpcMethod method, RequestForm form, Compression encoding) {
+  private ResponseWriter writer(RpcMethod method, RequestProtocol form, Compression encoding) {
     return form.format()
         .writer(
             new WireFormat.ResponseOptions(
@@ -213,7 +213,7 @@ final class CallStarter {
     Attributes.Builder attributes =
         Attributes.newBuilder()
             .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, ctx.remoteAddress())
-            .set(Disconnects.CONNECTION, ctx.log().partial().channel())
+            .set(ClientDisconnects.CONNECTION, ctx.log().partial().channel())
             .set(Grpc.TRANSPORT_ATTR_LOCAL_ADDR, ctx.localAddress())
             .set(RpcHttpService.PROTOCOL, format.protocol());
     SSLSession tls = ctx.sslSession();

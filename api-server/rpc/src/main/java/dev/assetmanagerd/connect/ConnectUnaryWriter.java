@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a Connect unary response. Sends nothing before the outcome is known, except {@link
- * EarlyHeaders}.
+ * EarlyResponseHeaders}.
  */
 final class ConnectUnaryWriter implements ResponseWriter {
   private static final String ERROR_CONTENT_TYPE = "application/json";
@@ -41,7 +41,7 @@ final class ConnectUnaryWriter implements ResponseWriter {
   @Override
   public synchronized void headers(Metadata headers) {
     this.headers = headers;
-    if (EarlyHeaders.are(headers) && !future.isDone()) {
+    if (EarlyResponseHeaders.are(headers) && !future.isDone()) {
       HttpResponseWriter stream = HttpResponse.streaming();
       stream.write(head(HttpStatus.OK, options.contentType()).build());
       begun = stream;

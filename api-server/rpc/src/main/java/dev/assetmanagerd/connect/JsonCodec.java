@@ -86,7 +86,7 @@ final class JsonCodec implements MessageCodec {
     String json = new String(bytes, StandardCharsets.UTF_8);
     refuseLoneSurrogates(json);
     // The parser accepts more than JSON, and silently drops unknown names of enum values.
-    JsonInspector.inspect(types, json, prototype.getDescriptorForType());
+    StrictJsonValidator.inspect(types, json, prototype.getDescriptorForType());
 
     Message.Builder message = prototype.newBuilderForType();
     try {
@@ -116,7 +116,7 @@ final class JsonCodec implements MessageCodec {
 
   /** The paths of the first unknown fields of a text that {@link #decode} has accepted. */
   List<String> unknownFields(Message prototype, byte[] bytes) throws StatusException {
-    return JsonInspector.inspect(
+    return StrictJsonValidator.inspect(
         types, new String(bytes, StandardCharsets.UTF_8), prototype.getDescriptorForType());
   }
 

@@ -40,7 +40,7 @@ final class JsonFieldLocator {
       return "";
     }
     for (Map.Entry<String, JsonElement> member : object.entrySet()) {
-      FieldDescriptor field = JsonInspector.findField(type, member.getKey());
+      FieldDescriptor field = StrictJsonValidator.findField(type, member.getKey());
       if (field == null && !member.getKey().startsWith("@")) {
         continue; // the parser ignores these, and there may be many
       }

@@ -5,7 +5,11 @@ import io.grpc.StatusException;
 
 /** Encodes and decodes messages, as protobuf or JSON. Thread-safe. */
 sealed interface MessageCodec
-    permits ForwardedJson.Sender, ForwardedJson.Receiver, ProtoCodec, JsonCodec, WarningCodec {
+    permits UnknownJsonFieldForwarding.Sender,
+        UnknownJsonFieldForwarding.Receiver,
+        ProtoCodec,
+        JsonCodec,
+        UnknownFieldWarningCodec {
 
   /**
    * Estimates the most memory that decoding needs, in addition to the bytes. Allocates almost

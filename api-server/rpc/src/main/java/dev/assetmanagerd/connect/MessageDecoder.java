@@ -21,8 +21,8 @@ record MessageDecoder(
     MessageCodec codec,
     Compression encoding,
     int maxMessageBytes,
-    MemoryBudget received,
-    MemoryBudget decoding) {
+    RequestMemoryBudget received,
+    RequestMemoryBudget decoding) {
 
   /**
    * Messages up to this size are not counted. All threads together can hold them, whatever their

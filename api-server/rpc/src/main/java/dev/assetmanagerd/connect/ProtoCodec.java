@@ -18,7 +18,7 @@ import java.io.IOException;
 record ProtoCodec(boolean keepsUnknown) implements MessageCodec {
   @Override
   public long weigh(Message prototype, byte[] bytes) {
-    return ProtoWeight.of(bytes, prototype.getDescriptorForType());
+    return ProtoMemoryEstimator.of(bytes, prototype.getDescriptorForType());
   }
 
   @Override

@@ -49,7 +49,7 @@ final class RequestReader implements Subscriber<HttpObject> {
   private final boolean streaming;
   private final Sink sink;
   private final ReadTimeoutBudget readTimeout;
-  private final MemoryBudget budget;
+  private final RequestMemoryBudget budget;
 
   /** The part of the budget taken for data received since the last message. */
   private long heldBytes;
@@ -78,7 +78,7 @@ final class RequestReader implements Subscriber<HttpObject> {
       MessageReader messages,
       boolean streaming,
       ReadTimeoutBudget readTimeout,
-      MemoryBudget budget,
+      RequestMemoryBudget budget,
       Sink sink) {
     this.loop = loop;
     this.format = format;

@@ -93,7 +93,8 @@ public final class RpcHttpService implements HttpService {
   /**
    * Request bodies are always streamed, because limits apply to messages and are reported in the
    * caller's protocol. A single response is sent in one piece. So a caller whose deadline passes at
-   * that moment gets all of it or nothing. Methods with {@link EarlyHeaders} cannot have that.
+   * that moment gets all of it or nothing. Methods with {@link EarlyResponseHeaders} cannot have
+   * that.
    */
   @Override
   public ExchangeType exchangeType(RoutingContext routingContext) {
@@ -116,10 +117,10 @@ public final class RpcHttpService implements HttpService {
     if (request.method() != HttpMethod.POST && !(get && method.allowsGet())) {
       return wrongVerb(method);
     }
-    RequestForm form =
+    RequestProtocol form =
         get
-            ? RequestForm.ofGet(method, ctx.queryParams(), json)
-            : RequestForm.ofPost(method, request.headers(), json);
+            ? RequestProtocol.ofGet(method, ctx.queryParams(), json)
+            : RequestProtocol.ofPost(method, request.headers(), json);
     if (form == null) {
       return wrongContentType(method, request);
     }
@@ -128,8 +129,9 @@ public final class RpcHttpService implements HttpService {
   }
 
   /** Prepares the calls of a plain request. Call this while Armeria passes it to its service. */
-  public PlainCalls plainCalls(ServiceRequestContext ctx, HttpRequest request) {
-    return new PlainCalls(methods, starter, errors, this::track, ctx, request, unsent.open(ctx, 0));
+  public PlainHttpCalls plainCalls(ServiceRequestContext ctx, HttpRequest request) {
+    return new PlainHttpCalls(
+        methods, starter, errors, this::track, ctx, request, unsent.open(ctx, 0));
   }
 
   private void track(RpcServerCall call, HttpResponse response) {
@@ -143,7 +145,7 @@ public final class RpcHttpService implements HttpService {
 
   private HttpResponse unknownMethod(ServiceRequestContext ctx, HttpRequest request) {
     Status status = Status.UNIMPLEMENTED.withDescription("no such method: " + ctx.path());
-    if (!RequestForm.isGrpc(request.headers())) {
+    if (!RequestProtocol.isGrpc(request.headers())) {
       return connectError(ResponseHeaders.builder(HttpStatus.NOT_FOUND), status);
     }
     String contentType = request.headers().get(HttpHeaderNames.CONTENT_TYPE, "application/grpc");

@@ -37,7 +37,7 @@ public final class RpcHttpServiceBuilder {
   private long maxTotalBytes = Runtime.getRuntime().maxMemory() / 4;
   private Duration streamIdleTimeout = DEFAULT_STREAM_IDLE_TIMEOUT;
   private int minBytesPerSecond;
-  private Consumer<FrontLimit> refusals = limit -> {};
+  private Consumer<TransportLimit> refusals = limit -> {};
   private @Nullable Duration maxTimeout;
   private HandlerThreads threads = (path, request) -> request.blockingTaskExecutor();
 
@@ -82,7 +82,7 @@ public final class RpcHttpServiceBuilder {
   }
 
   /**
-   * Lets unary methods send {@link EarlyHeaders}.
+   * Lets unary methods send {@link EarlyResponseHeaders}.
    *
    * @param method their name, without that of the service
    */
@@ -159,7 +159,7 @@ public final class RpcHttpServiceBuilder {
   }
 
   /** Sets a listener for requests that a limit has refused or cut off. It must not block. */
-  public RpcHttpServiceBuilder onRefusal(Consumer<FrontLimit> refusals) {
+  public RpcHttpServiceBuilder onRefusal(Consumer<TransportLimit> refusals) {
     this.refusals = refusals;
     return this;
   }
@@ -185,19 +185,21 @@ public final class RpcHttpServiceBuilder {
   /** Builds the service. */
   public RpcHttpService build() {
     TypeRegistry registry = types.build();
-    Consumer<FrontLimit> listener = refusals;
+    Consumer<TransportLimit> listener = refusals;
     ErrorJson errors = new ErrorJson(registry);
     UnsentResponses unsent =
         new UnsentResponses(
-            new SendBudget(
-                MAX_UNSENT_BYTES, System::nanoTime, () -> listener.accept(FrontLimit.MEMORY)));
+            new ResponseMemoryBudget(
+                MAX_UNSENT_BYTES, System::nanoTime, () -> listener.accept(TransportLimit.MEMORY)));
     CallStarter starter =
         new CallStarter(
             new CallStarter.Limits(
                 maxMessageBytes,
                 maxStreamedMessageBytes,
                 new ReadTimeoutBudget(
-                    streamIdleTimeout, minBytesPerSecond, () -> listener.accept(FrontLimit.PACE)),
+                    streamIdleTimeout,
+                    minBytesPerSecond,
+                    () -> listener.accept(TransportLimit.PACE)),
                 maxTimeout),
             memory(listener),
             memory(listener),
@@ -213,9 +215,9 @@ public final class RpcHttpServiceBuilder {
         errors);
   }
 
-  private CallStarter.Memory memory(Consumer<FrontLimit> listener) {
+  private CallStarter.Memory memory(Consumer<TransportLimit> listener) {
     return new CallStarter.Memory(
-        new MemoryBudget(maxTotalBytes, () -> listener.accept(FrontLimit.MEMORY)),
-        new MemoryBudget(MAX_DECODING_BYTES, () -> listener.accept(FrontLimit.MEMORY)));
+        new RequestMemoryBudget(maxTotalBytes, () -> listener.accept(TransportLimit.MEMORY)),
+        new RequestMemoryBudget(MAX_DECODING_BYTES, () -> listener.accept(TransportLimit.MEMORY)));
   }
 }

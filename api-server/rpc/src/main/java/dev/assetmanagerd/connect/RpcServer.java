@@ -163,7 +163,7 @@ public final class RpcServer {
     }
 
     /** See {@link RpcHttpServiceBuilder#onRefusal}. */
-    public Builder onRefusal(Consumer<FrontLimit> refusals) {
+    public Builder onRefusal(Consumer<TransportLimit> refusals) {
       http.onRefusal(refusals);
       return this;
     }
@@ -210,7 +210,7 @@ public final class RpcServer {
       List<ServerServiceDefinition> all = new ArrayList<>(services);
       all.add(ServerInterceptors.intercept(health.getHealthService(), own));
       http.addServices(all);
-      Reflection.of(all)
+      GrpcReflection.of(all)
           .forEach(service -> http.addService(ServerInterceptors.intercept(service, own)));
       return new RpcServer(this, health, http.build());
     }

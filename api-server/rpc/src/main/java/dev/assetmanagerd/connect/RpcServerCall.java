@@ -34,8 +34,8 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   /** Answers up to this size are never refused. */
   private static final int SMALL_BYTES = 128 << 10;
 
-  private final CallParts parts;
-  private final CallTasks tasks;
+  private final CallComponents parts;
+  private final SerialCallExecutor tasks;
   private final AtomicBoolean closed = new AtomicBoolean();
   private final AtomicBoolean ended = new AtomicBoolean();
   private volatile boolean cancelled;
@@ -44,10 +44,10 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
   private volatile @Nullable RequestReader reader;
   private int messagesSent;
 
-  RpcServerCall(CallParts parts) {
+  RpcServerCall(CallComponents parts) {
     this.parts = parts;
     this.tasks =
-        new CallTasks(
+        new SerialCallExecutor(
             parts.executor(),
             () -> fail(Status.UNAVAILABLE.withDescription("the server is stopping")));
   }
@@ -136,7 +136,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
 
   @Override
   public void sendHeaders(Metadata headers) {
-    if (EarlyHeaders.are(headers)) {
+    if (EarlyResponseHeaders.are(headers)) {
       compressMessages = false; // Connect's headers would have to say so
     }
     parts.writer().headers(headers);

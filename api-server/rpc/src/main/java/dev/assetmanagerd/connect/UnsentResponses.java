@@ -13,10 +13,10 @@ import io.netty.handler.codec.http2.Http2Error;
 import java.util.Objects;
 
 /**
- * Connects HTTP responses with the {@link SendBudget}. Uses Netty to drop a response, because
- * Armeria cannot take back bytes that it has begun to write.
+ * Connects HTTP responses with the {@link ResponseMemoryBudget}. Uses Netty to drop a response,
+ * because Armeria cannot take back bytes that it has begun to write.
  */
-record UnsentResponses(SendBudget budget) {
+record UnsentResponses(ResponseMemoryBudget budget) {
   /** An estimate for the headers, the outcome and the objects of a call. */
   private static final int CALL_BYTES = 8 << 10;
 
@@ -26,7 +26,7 @@ record UnsentResponses(SendBudget budget) {
    *
    * @param unreadBytes how much of the request may pile up while the response waits
    */
-  SendBudget.Account open(ServiceRequestContext ctx, long unreadBytes) {
+  ResponseMemoryBudget.Account open(ServiceRequestContext ctx, long unreadBytes) {
     Channel channel = Objects.requireNonNull(ctx.log().partial().channel());
     ChannelHandlerContext http2 =
         ctx.sessionProtocol().isMultiplex() && channel.isActive()
@@ -35,7 +35,7 @@ record UnsentResponses(SendBudget budget) {
     // Armeria does not tell the stream's id. But it has just read the headers of this request.
     int streamId = http2 == null ? 0 : handler(http2).connection().remote().lastStreamCreated();
     Runnable drop = http2 == null ? () -> close(channel) : () -> reset(http2, streamId);
-    SendBudget.Account account =
+    ResponseMemoryBudget.Account account =
         budget.open(CALL_BYTES + unreadBytes, () -> channel.eventLoop().execute(drop));
     var unused =
         ctx.log().whenAvailable(RequestLogProperty.RESPONSE_END_TIME).thenRun(account::close);
@@ -46,10 +46,10 @@ record UnsentResponses(SendBudget budget) {
   HttpResponse servePage(HttpService page, ServiceRequestContext ctx, HttpRequest request)
       throws Exception {
     if (ctx.config().service().as(RpcHttpService.class) != null
-        || ctx.config().service().as(PlainCalls.Service.class) != null) {
+        || ctx.config().service().as(PlainHttpCalls.Service.class) != null) {
       return page.serve(ctx, request);
     }
-    SendBudget.Account account = open(ctx, 0);
+    ResponseMemoryBudget.Account account = open(ctx, 0);
     return page.serve(ctx, request).peekData(data -> account.add(data.length()));
   }
 

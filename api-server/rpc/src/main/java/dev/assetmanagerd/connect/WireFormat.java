@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * the {@link ResponseWriter} hold the state of a call.
  */
 sealed interface WireFormat
-    permits ConnectUnaryFormat, ConnectStreamFormat, GrpcFormat, GrpcWebFormat, PlainFormat {
+    permits ConnectUnaryFormat, ConnectStreamFormat, GrpcFormat, GrpcWebFormat, PlainHttpFormat {
 
   /** Name of the protocol, for logs and metrics. */
   String protocol();

@@ -158,7 +158,7 @@ class ConnectStreamTest {
 
   @Test
   void clientBelowTheMinimumRateIsCutOff() throws Exception {
-    List<FrontLimit> refusals = new CopyOnWriteArrayList<>();
+    List<TransportLimit> refusals = new CopyOnWriteArrayList<>();
     try (ProbeServer impatient =
             ProbeServer.start(
                 options ->
@@ -188,7 +188,7 @@ class ConnectStreamTest {
       steady.endOfBody();
       steady.readHead();
       assertThat(endOfStream(steady)).isEqualTo("{}");
-      assertThat(refusals).containsExactly(FrontLimit.PACE);
+      assertThat(refusals).containsExactly(TransportLimit.PACE);
     }
   }
 

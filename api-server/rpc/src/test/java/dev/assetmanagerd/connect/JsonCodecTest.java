@@ -179,11 +179,11 @@ class JsonCodecTest {
   void fieldThatAProxyDoesNotKnowReachesAServerThatDoes() throws Exception {
     JsonCodec json = new JsonCodec(TypeRegistry.getEmptyTypeRegistry());
     Message atProxy =
-        new ForwardedJson.Sender(json)
+        new UnknownJsonFieldForwarding.Sender(json)
             .decode(Empty.getDefaultInstance(), "{\"id\": \"a\"}".getBytes(UTF_8));
 
     assertThat(
-            new ForwardedJson.Receiver(new ProtoCodec(false), json)
+            new UnknownJsonFieldForwarding.Receiver(new ProtoCodec(false), json)
                 .decode(GetAssetRequest.getDefaultInstance(), atProxy.toByteArray()))
         .isEqualTo(GetAssetRequest.newBuilder().setId("a").build());
   }

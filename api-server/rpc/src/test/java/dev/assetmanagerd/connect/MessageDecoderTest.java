@@ -23,8 +23,9 @@ class MessageDecoderTest {
   private static final String TEXT = "{\"text\": \"" + "[0,".repeat(MESSAGE_BYTES / 3) + "\"}";
 
   private final AtomicInteger refusals = new AtomicInteger();
-  private final MemoryBudget received = new MemoryBudget(DECODING_BYTES, () -> {});
-  private final MemoryBudget decoding = new MemoryBudget(DECODING_BYTES, refusals::incrementAndGet);
+  private final RequestMemoryBudget received = new RequestMemoryBudget(DECODING_BYTES, () -> {});
+  private final RequestMemoryBudget decoding =
+      new RequestMemoryBudget(DECODING_BYTES, refusals::incrementAndGet);
   private final MessageDecoder json =
       decoder(new JsonCodec(TypeRegistry.newBuilder().add(Probe.getDescriptor()).build()));
 

@@ -206,7 +206,7 @@ final class AgentBench {
         List.of("from a restart to the first VM", "median (range)"),
         figures.keySet().stream()
             .sorted()
-            .map(name -> List.of(name, new Spread(figures.get(name)).text("%.2f")))
+            .map(name -> List.of(name, new RepeatedMeasurements(figures.get(name)).text("%.2f")))
             .toList());
   }
 

@@ -69,8 +69,8 @@ final class ColdBench {
         rows.add(
             List.of(
                 period * PERIOD_SECONDS + " s",
-                new Spread(ours).text("%.1f"),
-                new Spread(theirs).text("%.1f")));
+                new RepeatedMeasurements(ours).text("%.1f"),
+                new RepeatedMeasurements(theirs).text("%.1f")));
       }
     }
     report.table(List.of("from", "Acquire + Release, ms", "two puts of etcd, ms"), rows);
@@ -130,8 +130,8 @@ final class ColdBench {
   private void compare(
       String name, TestCluster cluster, Load load, Load etcd, List<List<String>> rows) {
     List<Integer> steps = List.of(1, 16, CALLERS);
-    Contender ours = new Contender(name, load, cluster);
-    Contender theirs = new Contender(name, etcd, null);
+    ComparedLoad ours = new ComparedLoad(name, load, cluster);
+    ComparedLoad theirs = new ComparedLoad(name, etcd, null);
     for (int inFlight : List.of(CALLERS, 1)) {
       var unused = ClosedLoop.run(load, inFlight, options.settle(), options.warmUp());
     }
@@ -142,8 +142,8 @@ final class ColdBench {
       }
     }
     for (int inFlight : steps) {
-      Contender.Results we = ours.at(inFlight);
-      Contender.Results they = theirs.at(inFlight);
+      ComparedLoad.Results we = ours.at(inFlight);
+      ComparedLoad.Results they = theirs.at(inFlight);
       rows.add(
           List.of(
               name,

@@ -49,7 +49,9 @@ final class FailoverBench {
       List<String> broken =
           LeaseAudit.check(new GrpcLeaseClient(cluster.follower()::channel), ledgers);
       cluster.assertReplicasEqual();
-      report.line("Writes back after, seconds: %s; median %.2f.", gaps, new Spread(gaps).median());
+      report.line(
+          "Writes back after, seconds: %s; median %.2f.",
+          gaps, new RepeatedMeasurements(gaps).median());
       report.line("%s.", LeaseAudit.summary(ledgers));
       report.line("Broken promises: %s. All replicas equal by state hash.", broken);
     }

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.network.Shell;
-import dev.assetmanagerd.packing.Layers;
-import dev.assetmanagerd.packing.PageScan;
-import dev.assetmanagerd.packing.PageTable;
+import dev.assetmanagerd.packing.LayeredFile;
+import dev.assetmanagerd.packing.PageHashScan;
+import dev.assetmanagerd.packing.PageHashTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,16 +46,17 @@ public final class FingerprintBench {
 
   /** Prints the seconds of the best round. The argument is a directory for its files. */
   public static void main(String[] arguments) throws IOException {
-    Layers file =
-        Layers.of(Files.write(Path.of(arguments[0], "pages"), GuestFile.randomSample().array()));
-    PageScan first =
-        new PageScan(file, Optional.empty(), Optional.of(Path.of(arguments[0], "table")));
-    PageTable table = PageTable.open(first.run().table().orElseThrow().path());
+    LayeredFile file =
+        LayeredFile.of(
+            Files.write(Path.of(arguments[0], "pages"), GuestFile.randomSample().array()));
+    PageHashScan first =
+        new PageHashScan(file, Optional.empty(), Optional.of(Path.of(arguments[0], "table")));
+    PageHashTable table = PageHashTable.open(first.run().table().orElseThrow().path());
     double best = Double.MAX_VALUE;
     for (int round = 0; round < ROUNDS; round++) {
-      Cost.Counters before = Cost.Counters.of(ProcessHandle.current().pid());
+      SaveResumeCost.Counters before = SaveResumeCost.Counters.of(ProcessHandle.current().pid());
       for (int pass = 0; pass < PASSES_PER_GIB; pass++) {
-        if (!PageScan.changes(file, table).ranges().isEmpty()) {
+        if (!PageHashScan.changes(file, table).ranges().isEmpty()) {
           throw new IOException("the file differs from its own table");
         }
       }

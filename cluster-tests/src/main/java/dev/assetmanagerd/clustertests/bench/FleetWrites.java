@@ -93,7 +93,8 @@ final class FleetWrites {
             "both followers without JIT"),
         List.of(row(alone), row(beside), row(through)));
     double millisPerWrite =
-        new Spread(beside.followers()).median() - new Spread(alone.followers()).median();
+        new RepeatedMeasurements(beside.followers()).median()
+            - new RepeatedMeasurements(alone.followers()).median();
     report.line(
         "An agent costs its follower %.2f ms of CPU a second, and %d KiB of heap.",
         millisPerWrite * WRITES_PER_SECOND / agents.count(),
@@ -166,14 +167,14 @@ final class FleetWrites {
   }
 
   private List<String> row(Case measured) {
-    Spread own = new Spread(measured.leaderOwn());
-    Spread ofLeader = new Spread(measured.leader());
+    RepeatedMeasurements own = new RepeatedMeasurements(measured.leaderOwn());
+    RepeatedMeasurements ofLeader = new RepeatedMeasurements(measured.leader());
     return List.of(
         measured.name(),
         ofLeader.text("%.2f"),
-        ofLeader.over(new Spread(alone.leader())).text("%.2f"),
+        ofLeader.over(new RepeatedMeasurements(alone.leader())).text("%.2f"),
         own.text("%.2f"),
-        own.over(new Spread(alone.leaderOwn())).text("%.2f"),
-        new Spread(measured.followers()).text("%.2f"));
+        own.over(new RepeatedMeasurements(alone.leaderOwn())).text("%.2f"),
+        new RepeatedMeasurements(measured.followers()).text("%.2f"));
   }
 }

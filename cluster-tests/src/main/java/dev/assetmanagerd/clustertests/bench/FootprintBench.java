@@ -72,11 +72,12 @@ final class FootprintBench {
             .add(secondsToStart(directory, sharing));
       }
     }
-    Spread without = new Spread(seconds.getOrDefault(Sharing.NONE, List.of()));
+    RepeatedMeasurements without =
+        new RepeatedMeasurements(seconds.getOrDefault(Sharing.NONE, List.of()));
     List<List<String>> rows = new ArrayList<>();
     seconds.forEach(
         (sharing, values) -> {
-          Spread measured = new Spread(values);
+          RepeatedMeasurements measured = new RepeatedMeasurements(values);
           rows.add(
               List.of(sharing.text, measured.text("%.1f"), measured.over(without).text("%.2f")));
         });
@@ -141,7 +142,7 @@ final class FootprintBench {
 
   private static void fill(TestCluster cluster, int assets) throws Exception {
     String location = SampleAssets.uploadSmall(cluster.leader(), "shared");
-    try (Filler filler = new Filler(cluster.leader())) {
+    try (BulkCaller filler = new BulkCaller(cluster.leader())) {
       var unused =
           filler.fill(
               AssetManagerServiceGrpc.getRegisterAssetMethod(),

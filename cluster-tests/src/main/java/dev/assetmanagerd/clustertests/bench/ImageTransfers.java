@@ -15,8 +15,8 @@ import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.net.URI;
@@ -110,7 +110,7 @@ final class ImageTransfers {
     List<S3Tool> tools = S3Tool.parallel();
     List<String> up = tools.stream().map(tool -> tool + " up").toList();
     List<String> down = tools.stream().map(tool -> tool + " down").toList();
-    try (Relay relay = Relay.to(minio.endpoint().getPort());
+    try (TcpRelay relay = TcpRelay.to(minio.endpoint().getPort());
         Closer open = Closer.create()) {
       URI server = URI.create("http://" + relay.address());
       Site site = new Site(open, server, relay::take, mib);
@@ -222,7 +222,7 @@ final class ImageTransfers {
       double[] seconds = new double[pids.size()];
       for (int i = 0; i < seconds.length; i++) {
         for (long pid : pids.get(i)) {
-          seconds[i] += Cost.Counters.of(pid).cpu();
+          seconds[i] += SaveResumeCost.Counters.of(pid).cpu();
         }
       }
       return seconds;
@@ -286,7 +286,7 @@ final class ImageTransfers {
       Optional<String> best =
           baselines.getOrDefault(row, List.of()).stream()
               .min(Comparator.comparingDouble(other -> of(other, Sample::seconds).median()));
-      Spread seconds = of(row, Sample::seconds);
+      RepeatedMeasurements seconds = of(row, Sample::seconds);
       double relayed = of(row, Sample::relayedBytes).median();
       report.row(
           List.of(
@@ -301,7 +301,7 @@ final class ImageTransfers {
     }
   }
 
-  private Spread of(String row, ToDoubleFunction<Sample> column) {
-    return Spread.of(samples.get(row).stream().mapToDouble(column).toArray());
+  private RepeatedMeasurements of(String row, ToDoubleFunction<Sample> column) {
+    return RepeatedMeasurements.of(samples.get(row).stream().mapToDouble(column).toArray());
   }
 }

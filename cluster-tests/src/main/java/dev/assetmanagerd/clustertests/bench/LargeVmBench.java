@@ -5,7 +5,7 @@ import com.google.common.io.Closer;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.s3server.TcpRelay;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -132,11 +132,12 @@ final class LargeVmBench implements Callable<Integer> {
     report.line(
         "Sizes are a VM's data. The rows marked ext4 run on %s.",
         Files.getFileStore(Files.createDirectories(directory)).type());
-    report.tableHeader(Stream.concat(Stream.of("case", "side"), Cost.COLUMNS.stream()).toList());
+    report.tableHeader(
+        Stream.concat(Stream.of("case", "side"), SaveResumeCost.COLUMNS.stream()).toList());
     URI minio = RealServer.MINIO.shared().endpoint();
     playAll(Sets.difference(cases, Set.of(Case.THROTTLED)), minio);
     // The other cases bypass the relay, because it takes CPU time.
-    try (Relay relay = Relay.to(minio.getPort())) {
+    try (TcpRelay relay = TcpRelay.to(minio.getPort())) {
       relay.throttle(connectionMb * 1_000_000L);
       playAll(
           Sets.intersection(cases, Set.of(Case.THROTTLED)),
@@ -259,8 +260,9 @@ final class LargeVmBench implements Callable<Integer> {
     }
   }
 
-  private void print(String name, String side, List<Cost> rounds) {
+  private void print(String name, String side, List<SaveResumeCost> rounds) {
     String title = rounds.size() == 1 ? name : name + " (median of " + rounds.size() + ")";
-    report.row(Stream.concat(Stream.of(title, side), Cost.cells(rounds).stream()).toList());
+    report.row(
+        Stream.concat(Stream.of(title, side), SaveResumeCost.cells(rounds).stream()).toList());
   }
 }

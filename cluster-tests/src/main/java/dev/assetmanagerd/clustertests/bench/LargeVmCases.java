@@ -33,13 +33,13 @@ final class LargeVmCases {
   private static final int FORKS = 20;
 
   private final VmFleet fleet;
-  private final BiConsumer<String, List<Cost>> table;
+  private final BiConsumer<String, List<SaveResumeCost>> table;
   private final Random random = new Random(1);
 
   /**
    * @param table takes the name of a row, and its cost in each round
    */
-  LargeVmCases(VmFleet fleet, BiConsumer<String, List<Cost>> table) {
+  LargeVmCases(VmFleet fleet, BiConsumer<String, List<SaveResumeCost>> table) {
     this.fleet = fleet;
     this.table = table;
   }
@@ -93,7 +93,7 @@ final class LargeVmCases {
     return vm;
   }
 
-  private void row(String name, Cost cost) {
+  private void row(String name, SaveResumeCost cost) {
     table.accept(name, List.of(cost));
   }
 
@@ -107,7 +107,7 @@ final class LargeVmCases {
    */
   final class Life implements Closeable {
     private final Closer hosts = Closer.create();
-    private final ListMultimap<String, Cost> costs = ArrayListMultimap.create();
+    private final ListMultimap<String, SaveResumeCost> costs = ArrayListMultimap.create();
     private final MeteredHost ext4;
     private final MeteredHost xfs;
 
@@ -142,7 +142,11 @@ final class LargeVmCases {
   }
 
   private void oneLife(
-      MeteredHost ext4, MeteredHost xfs, String id, int mib, BiConsumer<String, Cost> rows)
+      MeteredHost ext4,
+      MeteredHost xfs,
+      String id,
+      int mib,
+      BiConsumer<String, SaveResumeCost> rows)
       throws Exception {
     ext4.resetUsedSpace();
     xfs.resetUsedSpace();
@@ -182,7 +186,7 @@ final class LargeVmCases {
         for (int i = 0; i < count; i++) {
           forks.add(template.fork(host, "fork-" + i + "-of-" + count));
         }
-        Cost cost =
+        SaveResumeCost cost =
             host.measure(() -> VmFleet.each(0, count, count, i -> forks.get(i).prepare(host)));
         for (SyntheticVm fork : forks) {
           fork.verify(host);
@@ -208,7 +212,7 @@ final class LargeVmCases {
               .limit((long) mib * PAGES_PER_MIB)
               .toArray();
       int step = order.length / 100;
-      Cost.Counters before = host.counters();
+      SaveResumeCost.Counters before = host.counters();
       Stopwatch time = Stopwatch.createStarted();
       Duration frozen = Duration.ZERO;
       for (int save = 1; save <= saves; save++) {
@@ -224,7 +228,7 @@ final class LargeVmCases {
         }
       }
       // These VMs share no data, so the host is empty for each, but its agent is warm.
-      List<Cost> young = new ArrayList<>();
+      List<SaveResumeCost> young = new ArrayList<>();
       for (int i = 0; i < 5; i++) {
         SyntheticVm other = bootWithRandomDisk(host, "young-" + i, mib);
         other.measureSave(host, DISK_ONLY);
@@ -263,7 +267,7 @@ final class LargeVmCases {
         vm.pause(host, DIFF);
         vms.add(vm);
       }
-      Cost cost =
+      SaveResumeCost cost =
           host.measure(
               () -> VmFleet.each(0, count, count, i -> vms.get(i).save(host, DIFF, true)),
               () -> VmFleet.each(0, count, 1, i -> vms.get(i).awaitDurable(host)));
@@ -281,14 +285,14 @@ final class LargeVmCases {
     try (MeteredHost host = MeteredHost.onXfs(fleet)) {
       vm = bootWithRandomDisk(host, "huge", mib);
       vm.pause(host, DISK_ONLY);
-      Cost.Counters node = Cost.Counters.of(fleet.cluster.leader().pid());
-      Cost.Counters before = host.counters();
+      SaveResumeCost.Counters node = SaveResumeCost.Counters.of(fleet.cluster.leader().pid());
+      SaveResumeCost.Counters before = host.counters();
       Stopwatch time = Stopwatch.createStarted();
       vm.save(host, DISK_ONLY, true);
       Duration frozen = time.elapsed();
       Awaitility.await("half of the save is uploaded")
           .atMost(Duration.ofMinutes(10))
-          .until(() -> Cost.Counters.loopbackMib() - before.network() > mib / 2.0);
+          .until(() -> SaveResumeCost.Counters.loopbackMib() - before.network() > mib / 2.0);
       String name = mib + " MiB that do not compress, ";
       row(
           name + "XFS: first save, until the agent is killed",

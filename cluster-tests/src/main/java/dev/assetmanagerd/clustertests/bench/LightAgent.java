@@ -8,9 +8,9 @@ import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.setup.Closing;
+import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.storage.place.BootId;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Attributes;
@@ -37,7 +37,7 @@ import java.util.Map;
  * connections, cache and state file, so nodes and other agents cannot tell it from a real one.
  */
 final class LightAgent implements AutoCloseable {
-  private final Closing parts = new Closing();
+  private final ResourceCloser parts = new ResourceCloser();
   private final AtomicLongMap<String> received = AtomicLongMap.create();
   private final String address;
   private final InetSocketAddress peerAddress;
@@ -58,7 +58,7 @@ final class LightAgent implements AutoCloseable {
                 Clock.systemUTC(),
                 BootId.current(),
                 Map.of(),
-                new Placement(config.common().prepareRoots(), Clock.systemUTC(), copies),
+                new FilePlacer(config.common().prepareRoots(), Clock.systemUTC(), copies),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),
                 FailPoints.off(),

@@ -89,11 +89,11 @@ public final class Main {
       case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
       case "recover" ->
           new RecoveryBench(report, options.directory().resolve(name), quick ? 100 : 1000).run();
-      case "costs" -> new PauseCostBench(report, options.directory().resolve(name)).run();
+      case "costs" -> new SaveCostBench(report, options.directory().resolve(name)).run();
       case "steady" ->
-          SteadyPauses.ofLargeFleet(report, options.directory().resolve(name), quick).run();
+          SteadySaveBench.ofLargeFleet(report, options.directory().resolve(name), quick).run();
       case "level" ->
-          SteadyPauses.ofLongRun(report, options.directory().resolve(name), quick).run();
+          SteadySaveBench.ofLongRun(report, options.directory().resolve(name), quick).run();
       case "footprint" -> new FootprintBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);

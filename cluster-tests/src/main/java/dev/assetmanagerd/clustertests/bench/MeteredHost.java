@@ -75,13 +75,13 @@ final class MeteredHost implements Closeable {
     }
   }
 
-  Cost measure(Work whileGuestWaits) throws Exception {
+  SaveResumeCost measure(Work whileGuestWaits) throws Exception {
     return measure(whileGuestWaits, () -> {});
   }
 
   /** CPU and bytes include what the agent goes on to do in the background. */
-  Cost measure(Work whileGuestWaits, Work afterwards) throws Exception {
-    Cost.Counters before = counters();
+  SaveResumeCost measure(Work whileGuestWaits, Work afterwards) throws Exception {
+    SaveResumeCost.Counters before = counters();
     Stopwatch time = Stopwatch.createStarted();
     whileGuestWaits.run();
     Duration waiting = time.elapsed();
@@ -96,14 +96,14 @@ final class MeteredHost implements Closeable {
         Files.readString(Path.of("/proc/" + agent.process().pid() + "/cmdline")).split("\0"));
   }
 
-  Cost.Counters counters() throws IOException {
-    return Cost.Counters.of(agent.process().pid());
+  SaveResumeCost.Counters counters() throws IOException {
+    return SaveResumeCost.Counters.of(agent.process().pid());
   }
 
   private void awaitIdle() throws IOException, InterruptedException {
-    Cost recent;
+    SaveResumeCost recent;
     do {
-      Cost.Counters before = counters();
+      SaveResumeCost.Counters before = counters();
       Thread.sleep(IDLE_TIME.toMillis());
       recent = before.costSince(IDLE_TIME, IDLE_TIME, 0);
     } while (recent.cpu() > recent.total() / 5 || recent.read() + recent.written() > 1);

@@ -28,17 +28,17 @@ import java.util.stream.IntStream;
  */
 record MoveCases(
     VmFleet fleet,
-    BiConsumer<String, List<Cost>> ours,
-    BiConsumer<String, List<Cost>> tools,
+    BiConsumer<String, List<SaveResumeCost>> ours,
+    BiConsumer<String, List<SaveResumeCost>> tools,
     Consumer<String> summary) {
   private static final int MAX_DIFF_MIB = 96;
 
-  private Cost row(String name, Cost cost) {
+  private SaveResumeCost row(String name, SaveResumeCost cost) {
     ours.accept(name, List.of(cost));
     return cost;
   }
 
-  private Cost baseline(String name, Cost cost) {
+  private SaveResumeCost baseline(String name, SaveResumeCost cost) {
     tools.accept(name, List.of(cost));
     return cost;
   }
@@ -66,16 +66,17 @@ record MoveCases(
       vm.pause(home, FULL);
       // Otherwise the kernel would write it back during whichever measurement comes first.
       DurableFiles.syncFile(vm.directory(home).resolve("memory.new"));
-      Cost archived =
+      SaveResumeCost archived =
           baseline(size + "save with tar, zstd -1 -T0 and curl", plain.save(vm.directory(home)));
-      Cost copied = baseline(size + "cp and sync", plain.copy(vm.directory(home)));
-      Cost first = row(size + "first save", vm.measurePausedSave(home, FULL));
+      SaveResumeCost copied = baseline(size + "cp and sync", plain.copy(vm.directory(home)));
+      SaveResumeCost first = row(size + "first save", vm.measurePausedSave(home, FULL));
       vm.removeDirectory(home);
-      Cost restored = baseline(size + "resume with curl, zstd, tar and sync", plain.resume(vm));
-      Cost empty = row(size + "resume on an empty host", vm.measureResume(away));
+      SaveResumeCost restored =
+          baseline(size + "resume with curl, zstd, tar and sync", plain.resume(vm));
+      SaveResumeCost empty = row(size + "resume on an empty host", vm.measureResume(away));
       new LargeVmCases(fleet, ours).changed(vm, mib).measureSave(away, DIFF);
       vm.removeDirectory(away);
-      Cost back = row(size + "return, into a new directory", vm.measureResume(home));
+      SaveResumeCost back = row(size + "return, into a new directory", vm.measureResume(home));
 
       compare("the guest's pause at a first save", first.waiting(), copied.total());
       compare("a first save, until it is durable", first.total(), archived.total());
@@ -92,21 +93,21 @@ record MoveCases(
       SyntheticVm vm = LargeVmCases.boot(first, "returning", mib);
       vm.measureSave(first, FULL);
       vm.removeDirectory(first);
-      List<Cost> resumes = new ArrayList<>();
-      List<Cost> saves = new ArrayList<>();
+      List<SaveResumeCost> resumes = new ArrayList<>();
+      List<SaveResumeCost> saves = new ArrayList<>();
       for (int move = 0; move <= count; move++) {
         MeteredHost host = move % 2 == 0 ? second : first;
         resumes.add(vm.measureResume(host));
         saves.add(guest.changed(vm, mib, mib * (MIB / PAGE) / 300).measureSave(host, DIFF));
         vm.removeDirectory(host);
       }
-      List<Cost> returns = resumes.subList(1, resumes.size());
+      List<SaveResumeCost> returns = resumes.subList(1, resumes.size());
       ours.accept(mib + " MiB, XFS: save with a diff before a move", saves);
       ours.accept(mib + " MiB, XFS: return", returns);
-      Cost worst =
+      SaveResumeCost worst =
           row(
               mib + " MiB, XFS: the return that wrote most",
-              Collections.max(returns, Comparator.comparingDouble(Cost::written)));
+              Collections.max(returns, Comparator.comparingDouble(SaveResumeCost::written)));
       summary.accept(
           String.format(
               Locale.ROOT,

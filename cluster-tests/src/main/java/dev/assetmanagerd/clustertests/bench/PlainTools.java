@@ -32,8 +32,8 @@ final class PlainTools implements AutoCloseable {
   }
 
   /** The shortest pause after which the files survive a power cut. */
-  Cost copy(Path vm) throws IOException {
-    Cost cost =
+  SaveResumeCost copy(Path vm) throws IOException {
+    SaveResumeCost cost =
         measure(
             "env -C '%s' cp --sparse=always %s \"$PWD\"; sync %s".formatted(vm, FILES, FILES),
             "true");
@@ -42,8 +42,8 @@ final class PlainTools implements AutoCloseable {
   }
 
   /** The quickest way into the store. It makes no copy, so compare the pause with {@link #copy}. */
-  Cost save(Path vm) throws IOException {
-    Cost cost =
+  SaveResumeCost save(Path vm) throws IOException {
+    SaveResumeCost cost =
         measure(
             "tar -b 128 -cS -C '%s' %s | zstd -1 -T0 -q -o archive".formatted(vm, FILES),
             S3Tool.CURL.upload(store, work.resolve("archive"), object));
@@ -52,8 +52,8 @@ final class PlainTools implements AutoCloseable {
   }
 
   /** Restores what {@link #save} has stored, and verifies it. */
-  Cost resume(SyntheticVm vm) throws IOException {
-    Cost cost =
+  SaveResumeCost resume(SyntheticVm vm) throws IOException {
+    SaveResumeCost cost =
         measure(
             S3Tool.CURL.download(store, object, Path.of("-"))
                 + " | zstd -d | tar -b 128 -Bx; sync "
@@ -66,20 +66,21 @@ final class PlainTools implements AutoCloseable {
   }
 
   /** Uploads one file's data without its holes. Making that archive is not measured. */
-  Cost upload(S3Tool tool, Path file) throws IOException {
+  SaveResumeCost upload(S3Tool tool, Path file) throws IOException {
     shell("tar -b 128 -cSf archive -C '%s' '%s'".formatted(file.getParent(), file.getFileName()));
     return measure("true", tool.upload(store, work.resolve("archive"), object));
   }
 
   /** Downloads what {@link #upload} has stored, and verifies it. */
-  Cost download(S3Tool tool) throws IOException {
-    Cost cost = measure(tool.download(store, object, work.resolve("copy")) + "; sync copy", "true");
+  SaveResumeCost download(S3Tool tool) throws IOException {
+    SaveResumeCost cost =
+        measure(tool.download(store, object, work.resolve("copy")) + "; sync copy", "true");
     shell("cmp archive copy");
     return cost;
   }
 
-  private Cost measure(String whileGuestWaits, String afterwards) throws IOException {
-    Cost.Counters before = Cost.Counters.of(ProcessHandle.current().pid());
+  private SaveResumeCost measure(String whileGuestWaits, String afterwards) throws IOException {
+    SaveResumeCost.Counters before = SaveResumeCost.Counters.of(ProcessHandle.current().pid());
     Stopwatch time = Stopwatch.createStarted();
     shell(whileGuestWaits);
     Duration waiting = time.elapsed();

@@ -167,11 +167,13 @@ final class PrepareBench {
             millis(once),
             millis(firstCopy),
             millis(again),
-            millis(new Spread(next).median()) + ", " + millis(new Spread(next).most()),
-            millis(new Spread(link).median()),
-            millis(new Spread(copy).median()),
-            millis(new Spread(synced).median()),
-            reflinks ? millis(new Spread(clone).median()) : "-"));
+            millis(new RepeatedMeasurements(next).median())
+                + ", "
+                + millis(new RepeatedMeasurements(next).most()),
+            millis(new RepeatedMeasurements(link).median()),
+            millis(new RepeatedMeasurements(copy).median()),
+            millis(new RepeatedMeasurements(synced).median()),
+            reflinks ? millis(new RepeatedMeasurements(clone).median()) : "-"));
     delete(node, id);
     command("find", jails.toString(), "-mindepth", "2", "-not", "-name", "lock", "-delete");
   }
@@ -197,7 +199,11 @@ final class PrepareBench {
     }
     report.line(
         "%d VMs in a row from one image of %s on %s: %s ms at p50, at most %s ms",
-        ROW, image, name, millis(new Spread(each).median()), millis(new Spread(each).most()));
+        ROW,
+        image,
+        name,
+        millis(new RepeatedMeasurements(each).median()),
+        millis(new RepeatedMeasurements(each).most()));
     delete(node, "row");
   }
 

@@ -84,9 +84,9 @@ record SetBench(Report report, Path directory) {
         "%d prepares at once on %s take %s s and %s MiB. That is %s times one cp with sync.",
         VMS,
         disk.type(),
-        new Spread(bursts).text("%.2f"),
-        new Spread(mib).text("%.0f"),
-        new Spread(bursts).over(new Spread(copies)).text("%.2f"));
+        new RepeatedMeasurements(bursts).text("%.2f"),
+        new RepeatedMeasurements(mib).text("%.0f"),
+        new RepeatedMeasurements(bursts).over(new RepeatedMeasurements(copies)).text("%.2f"));
   }
 
   /** Prepares the set and a VM of it in turns. The first round warms the processes. */
@@ -110,9 +110,9 @@ record SetBench(Report report, Path directory) {
     }
     report.line(
         "One at a time, the set takes %s ms, and PrepareVm %s ms. That is %s times as long.",
-        new Spread(ofSet).text("%.1f"),
-        new Spread(ofVm).text("%.1f"),
-        new Spread(ofVm).over(new Spread(ofSet)).text("%.2f"));
+        new RepeatedMeasurements(ofSet).text("%.1f"),
+        new RepeatedMeasurements(ofVm).text("%.1f"),
+        new RepeatedMeasurements(ofVm).over(new RepeatedMeasurements(ofSet)).text("%.2f"));
   }
 
   /** Returns the milliseconds that it took. */

@@ -207,7 +207,8 @@ final class StartBench {
           millis.add(metald.prepare(id));
         }
         report.line(
-            "Prepare from a ready copy of %s: %s ms", image, new Spread(millis).text("%.1f"));
+            "Prepare from a ready copy of %s: %s ms",
+            image, new RepeatedMeasurements(millis).text("%.1f"));
       }
     }
   }

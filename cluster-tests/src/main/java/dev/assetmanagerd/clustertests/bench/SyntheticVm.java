@@ -107,19 +107,19 @@ record SyntheticVm(String name, GuestFile memory, GuestFile disk, GuestFile stat
 
   /** Pauses, saves and releases the VM. */
   @CanIgnoreReturnValue
-  Cost measureSave(MeteredHost host, Snapshot snapshot) throws Exception {
+  SaveResumeCost measureSave(MeteredHost host, Snapshot snapshot) throws Exception {
     pause(host, snapshot);
     return measurePausedSave(host, snapshot);
   }
 
-  Cost measurePausedSave(MeteredHost host, Snapshot snapshot) throws Exception {
+  SaveResumeCost measurePausedSave(MeteredHost host, Snapshot snapshot) throws Exception {
     return host.measure(() -> save(host, snapshot, true), () -> awaitDurable(host));
   }
 
   /** Prepares the VM, and then verifies its files. */
   @CanIgnoreReturnValue
-  Cost measureResume(MeteredHost host) throws Exception {
-    Cost cost = host.measure(() -> prepare(host));
+  SaveResumeCost measureResume(MeteredHost host) throws Exception {
+    SaveResumeCost cost = host.measure(() -> prepare(host));
     verify(host);
     return cost;
   }

@@ -3,8 +3,8 @@ package dev.assetmanagerd.clustertests.bench;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.TcpRelay;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -133,13 +133,13 @@ final class TransferBench implements Callable<Integer> {
 
   private void wire(Path sparse) throws Exception {
     S3Server minio = RealServer.MINIO.shared();
-    try (Relay store = Relay.to(minio.endpoint().getPort());
+    try (TcpRelay store = TcpRelay.to(minio.endpoint().getPort());
         TestCluster cluster =
             TestCluster.start(
                 FleetBench.onS3(
                     nodes("s3"), minio.newBucket(), URI.create("http://" + store.address())),
                 Path.of(OURS));
-        Relay node = Relay.to(cluster.nodes().get(2).apiPort())) {
+        TcpRelay node = TcpRelay.to(cluster.nodes().get(2).apiPort())) {
       List<Path> versions = images.versions(120 * MIB / scale);
       var unused = travel(cluster, node, store, versions.get(0), "first", "");
       report.table(
@@ -158,7 +158,7 @@ final class TransferBench implements Callable<Integer> {
   }
 
   private List<String> travel(
-      TestCluster cluster, Relay node, Relay store, Path image, String id, String base)
+      TestCluster cluster, TcpRelay node, TcpRelay store, Path image, String id, String base)
       throws Exception {
     String at = " --endpoint " + node.address();
     Path copy = directory.resolve("copy");

@@ -181,8 +181,8 @@ final class TransferTimes {
     System.err.printf("%s: %.2f s%n", name, result.seconds());
   }
 
-  private Spread of(String row) {
-    return new Spread(seconds.get(row));
+  private RepeatedMeasurements of(String row) {
+    return new RepeatedMeasurements(seconds.get(row));
   }
 
   private List<String> ratios(String name, String compared, UnaryOperator<String> rowOfWay) {

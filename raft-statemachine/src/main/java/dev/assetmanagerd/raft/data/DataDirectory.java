@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   raft/       Ratis's votes, log and snapshots
  *   db/         the live database; not below Ratis's "sm", which an installed snapshot replaces
- *   node.json   {@link NodeMarker}: whose directory this is, and its state
+ *   node.json   {@link NodeIdentityFile}: whose directory this is, and its state
  * </pre>
  *
  * <p>{@code node.json} exists because Ratis formats a missing or empty {@code raft/}, as on a first
@@ -33,9 +33,9 @@ public final class DataDirectory {
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
 
   private final Path root;
-  private NodeMarker owner;
+  private NodeIdentityFile owner;
 
-  private DataDirectory(Path root, NodeMarker owner) {
+  private DataDirectory(Path root, NodeIdentityFile owner) {
     this.root = root;
     this.owner = owner;
   }
@@ -44,7 +44,7 @@ public final class DataDirectory {
    * Opens or creates the directory.
    *
    * @param joining set if a new node is to be added to a cluster; ignored if the directory has data
-   * @param founding set if a new node is one of a cluster's first members; ignored likewise
+   * @param bootstrap set if a new node is one of a cluster's first members; ignored likewise
    * @throws IOException if the directory belongs to another node or cluster, was found damaged
    *     before, or has lost Raft's data
    */
@@ -52,18 +52,18 @@ public final class DataDirectory {
       Path root,
       String clusterId,
       String nodeId,
-      Optional<Joining> joining,
-      Optional<Founding> founding)
+      Optional<JoinSettings> joining,
+      Optional<BootstrapMembers> bootstrap)
       throws IOException {
     requireName("cluster id", clusterId);
     requireName("node id", nodeId);
-    NodeMarker fresh = NodeMarker.fresh(clusterId, nodeId);
-    NodeMarker marker =
+    NodeIdentityFile fresh = NodeIdentityFile.fresh(clusterId, nodeId);
+    NodeIdentityFile marker =
         joining
             .map(cluster -> fresh.withLineage(cluster.lineage()).withJoined(cluster.behind()))
             .or(
                 () ->
-                    founding.map(
+                    bootstrap.map(
                         all -> fresh.withLineage(all.lineage()).withFounders(all.founders())))
             .orElse(fresh);
     var directory = new DataDirectory(root.toAbsolutePath(), marker);
@@ -110,7 +110,7 @@ public final class DataDirectory {
     return !owner.bootstrapped() && Files.notExists(database());
   }
 
-  /** The cluster's lineage. See {@link NodeMarker}. */
+  /** The cluster's lineage. See {@link NodeIdentityFile}. */
   public String lineage() {
     return owner.lineage();
   }
@@ -123,7 +123,7 @@ public final class DataDirectory {
    * @throws IOException as {@link #requireWhole} does
    */
   public void prepare(Set<String> peers) throws IOException {
-    Leftovers.clear(root, raft());
+    CrashCleanup.clear(root, raft());
     requireWhole(peers);
     markOwned();
     markStarted(peers);
@@ -133,7 +133,7 @@ public final class DataDirectory {
     if (Files.notExists(marker())) {
       mark(owner);
     }
-    Incarnation.forget(root);
+    DataDirectoryId.forget(root);
   }
 
   /** The data directory id of each initial member, by node id. Empty if this node joined later. */
@@ -209,7 +209,7 @@ public final class DataDirectory {
     if (Files.notExists(marker)) {
       return Optional.empty();
     }
-    NodeMarker found = NodeMarker.read(marker);
+    NodeIdentityFile found = NodeIdentityFile.read(marker);
     return found.restored() ? Optional.of(found.lineage()) : Optional.empty();
   }
 
@@ -247,7 +247,7 @@ public final class DataDirectory {
       removeUnfinished(group);
     }
     if (owner.bootstrapped() || !DurableFiles.isMissingOrEmpty(group)) {
-      begun = new DirectoryCheck(group, database(), owner).run();
+      begun = new DataDirectoryCheck(group, database(), owner).run();
     }
     Set<String> founders =
         owner.founders().isEmpty() ? owner.restoredWith() : owner.founders().keySet();
@@ -267,7 +267,7 @@ public final class DataDirectory {
     if (DurableFiles.isMissingOrEmpty(group) || !Files.notExists(current.resolve("raft-meta"))) {
       return;
     }
-    if (Leftovers.matching(current, "log_*").isEmpty()) {
+    if (CrashCleanup.matching(current, "log_*").isEmpty()) {
       LOG.info("removing {}, left by an interrupted first start", group);
       DurableFiles.deleteRecursively(group);
     }
@@ -303,7 +303,7 @@ public final class DataDirectory {
       }
       return;
     }
-    NodeMarker found = NodeMarker.read(marker());
+    NodeIdentityFile found = NodeIdentityFile.read(marker());
     requireSame("cluster id", found.clusterId(), owner.clusterId());
     requireSame("node id", found.nodeId(), owner.nodeId());
     if (!found.removed().isEmpty()) {
@@ -325,7 +325,7 @@ public final class DataDirectory {
     owner = found;
   }
 
-  private void mark(NodeMarker marked) throws IOException {
+  private void mark(NodeIdentityFile marked) throws IOException {
     marked.write(marker());
     owner = marked;
   }

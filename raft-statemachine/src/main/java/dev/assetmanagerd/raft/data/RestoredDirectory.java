@@ -71,7 +71,7 @@ public final class RestoredDirectory {
           "%s is not empty, it holds %s: a restore needs an empty data directory, and never replaces data"
               .formatted(directory.root, found.get().getFileName()));
     }
-    Leftovers.clearRoot(directory.root);
+    CrashCleanup.clearRoot(directory.root);
     Files.createDirectory(directory.work);
     DurableFiles.syncDirectory(directory.root);
     return directory;
@@ -79,12 +79,12 @@ public final class RestoredDirectory {
 
   private static Optional<Path> anythingIn(Path directory) throws IOException {
     List<Path> children = DurableFiles.list(directory, "*");
-    children.removeAll(Leftovers.matching(directory, Leftovers.UNFINISHED_MARKERS));
+    children.removeAll(CrashCleanup.matching(directory, CrashCleanup.UNFINISHED_MARKERS));
     // A node that was killed during its start leaves its unpacked libraries.
-    children.removeAll(Leftovers.matching(directory, ".assetmanagerd-native-*"));
+    children.removeAll(CrashCleanup.matching(directory, ".assetmanagerd-native-*"));
     return children.stream()
         .filter(child -> !child.endsWith(LOCK) && !child.endsWith(LOST_AND_FOUND))
-        .filter(child -> !Incarnation.isFile(child))
+        .filter(child -> !DataDirectoryId.isFile(child))
         .findFirst();
   }
 
@@ -120,8 +120,8 @@ public final class RestoredDirectory {
     if (position.index() < 0) {
       throw new IOException("the registry in the backup is empty: there is nothing to restore");
     }
-    NodeMarker marker =
-        NodeMarker.fresh(clusterId, nodeId)
+    NodeIdentityFile marker =
+        NodeIdentityFile.fresh(clusterId, nodeId)
             .withLineage(lineage)
             .withBootstrapped()
             .withRestored(position.index());

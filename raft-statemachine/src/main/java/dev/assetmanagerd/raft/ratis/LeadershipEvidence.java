@@ -54,7 +54,7 @@ public final class LeadershipEvidence {
   private static final int OUTSTANDING_MAX = 1024;
 
   private final ConcurrentHashMap<RaftPeerId, Follower> followers = new ConcurrentHashMap<>();
-  private final CaughtUpMark caughtUp = new CaughtUpMark();
+  private final FollowerCaughtUpFlag caughtUp = new FollowerCaughtUpFlag();
   private final long lapseNanos;
   private final Runnable onAccepted;
   private final LongSupplier clock;
@@ -260,8 +260,8 @@ public final class LeadershipEvidence {
   }
 
   /**
-   * Ratis's gRPC transport with {@link AppendsInTurn}, {@link SnapshotSender} and this class in it.
-   * Ratis requires it and its constructor to be public.
+   * Ratis's gRPC transport with {@link SerializedAppends}, {@link RaftSnapshotSender} and this
+   * class in it. Ratis requires it and its constructor to be public.
    */
   public static final class Transport implements RpcType {
     /** Called by Ratis, by name. */
@@ -278,7 +278,7 @@ public final class LeadershipEvidence {
       return new GrpcFactory(parameters) {
         @Override
         public GrpcServices newRaftServerRpc(RaftServer server) {
-          return super.newRaftServerRpc(AppendsInTurn.of(server, EarlyElection.in(parameters)));
+          return super.newRaftServerRpc(SerializedAppends.of(server, EarlyElection.in(parameters)));
         }
 
         @Override
@@ -286,7 +286,7 @@ public final class LeadershipEvidence {
             RaftServer.Division division, LeaderState state, FollowerInfo info) {
           Follower follower = evidence.newFollower(info.getId());
           LogAppender appender =
-              new SnapshotSender(
+              new RaftSnapshotSender(
                   division, new ObservedLeader(state, follower, evidence, division), info);
           follower.appender = appender;
           return appender;

@@ -5,7 +5,7 @@
  * is reported or which tests reproduce it, and when the workaround can be deleted.
  *
  * <p>Most of this code runs on Ratis's gRPC and log appender threads. The node's timers drive
- * {@code EarlyElection}, {@code ConnectionWatchdog} and {@code PauseWatch}.
+ * {@code EarlyElection}, {@code ConnectionWatchdog} and {@code StateMachinePauseWatchdog}.
  */
 @NullMarked
 package dev.assetmanagerd.raft.ratis;

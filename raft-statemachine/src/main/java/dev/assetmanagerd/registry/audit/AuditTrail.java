@@ -9,9 +9,9 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.KeepAudit;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -97,7 +97,7 @@ public final class AuditTrail {
    * raised.
    */
   public void reload(int formatLevel) {
-    present = Feature.AUDIT.isIn(formatLevel);
+    present = FormatFeature.AUDIT.isIn(formatLevel);
     events.clear();
     clearTail();
     tailSaved = true;
@@ -223,11 +223,11 @@ public final class AuditTrail {
 
   public Outcome keep(KeepAudit command) {
     if (command.getRetentionMillis() < 0) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "retention_millis", command.getRetentionMillis() + " must not be negative");
     }
     if (command.getMaxEvents() < 1) {
-      return Outcomes.invalid("max_events", command.getMaxEvents() + " must be 1 or more");
+      return Rejections.invalid("max_events", command.getMaxEvents() + " must be 1 or more");
     }
     sql.updateOne(SET, command.getRetentionMillis(), command.getMaxEvents());
     policy = new AuditPolicy(command.getRetentionMillis(), command.getMaxEvents());

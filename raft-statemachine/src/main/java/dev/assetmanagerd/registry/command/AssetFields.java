@@ -3,9 +3,9 @@ package dev.assetmanagerd.registry.command;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.AssetSize;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.AssetSizeLimit;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.Rejections;
 import org.jspecify.annotations.Nullable;
 
 /** Checks, compares and completes the fields of an asset that is being registered. */
@@ -15,30 +15,31 @@ final class AssetFields {
   /** The reason to reject an invalid asset; null if it is valid. */
   static @Nullable Outcome malformed(Asset asset, int formatLevel) {
     if (asset.getId().isEmpty()) {
-      return Outcomes.invalid("asset.id", "the asset has no id");
+      return Rejections.invalid("asset.id", "the asset has no id");
     }
     if (asset.getTypeValue() <= 0) {
-      return Outcomes.invalid("asset.type", "the asset has no type");
+      return Rejections.invalid("asset.type", "the asset has no type");
     }
     if (asset.getBackendValue() <= 0) {
-      return Outcomes.invalid("asset.backend", "the asset has no storage backend");
+      return Rejections.invalid("asset.backend", "the asset has no storage backend");
     }
     if (asset.getLocation().isEmpty()) {
-      return Outcomes.invalid("asset.location", "the asset has no location");
+      return Rejections.invalid("asset.location", "the asset has no location");
     }
     if (asset.getSizeBytes() < 0) {
-      return Outcomes.invalid("asset.size_bytes", asset.getSizeBytes() + " is negative");
+      return Rejections.invalid("asset.size_bytes", asset.getSizeBytes() + " is negative");
     }
     if (asset.getCreatedAt() < 0) {
-      return Outcomes.invalid("asset.created_at", asset.getCreatedAt() + " is negative");
+      return Rejections.invalid("asset.created_at", asset.getCreatedAt() + " is negative");
     }
     if (asset.getLastAccessedAt() < 0) {
-      return Outcomes.invalid("asset.last_accessed_at", asset.getLastAccessedAt() + " is negative");
+      return Rejections.invalid(
+          "asset.last_accessed_at", asset.getLastAccessedAt() + " is negative");
     }
     if (asset.containsLabels("")) {
-      return Outcomes.invalid("asset.labels", "a label has an empty key");
+      return Rejections.invalid("asset.labels", "a label has an empty key");
     }
-    return AssetSize.refusal("asset.size_bytes", asset.getSizeBytes(), formatLevel);
+    return AssetSizeLimit.refusal("asset.size_bytes", asset.getSizeBytes(), formatLevel);
   }
 
   /**
@@ -68,7 +69,7 @@ final class AssetFields {
   }
 
   /** The asset with its initial status and times. */
-  static Asset stamped(Asset wanted, EntryTime time) {
+  static Asset stamped(Asset wanted, EntryContext time) {
     Asset.Builder asset = wanted.toBuilder();
     asset.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setReferenceCount(0);
     if (asset.getCreatedAt() == 0) {

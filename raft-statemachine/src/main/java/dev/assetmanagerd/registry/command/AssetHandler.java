@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -18,26 +18,26 @@ import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetAvailability;
+import dev.assetmanagerd.registry.table.AssetLastUse;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.AssetUse;
-import dev.assetmanagerd.registry.table.Availability;
-import dev.assetmanagerd.registry.table.BlobRows;
-import dev.assetmanagerd.registry.table.BlobRows.Reservation;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.DigestRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.SearchIndex;
+import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.Table;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.blob.BlobRows.Reservation;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.DigestRows;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.search.SearchIndex;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -61,15 +61,16 @@ final class AssetHandler {
           + " WHERE id = ?2 AND status = 2"
           + " AND (last_accessed_at < ?1 OR used_at < ?3)";
 
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.ASSET_USE,
+              FormatFeature.ASSET_USE,
               "uses",
               "SELECT id, used_at FROM assets ORDER BY id",
               "TI",
               // Assets that exist already count as used at this moment.
-              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT " + Table.CLOCK),
+              "ALTER TABLE assets ADD COLUMN used_at INTEGER NOT NULL DEFAULT "
+                  + TableDefinition.CLOCK),
           SearchIndex.TABLE,
           DigestRows.TABLE);
 
@@ -79,50 +80,54 @@ final class AssetHandler {
           List.of(
               command(
                   RegisterAsset.class,
-                  Feature.BASE,
-                  Audit.id((RegisterAsset command) -> command.getAsset().getId())
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id((RegisterAsset command) -> command.getAsset().getId())
                       .onSuccess(AssetHandler::event),
                   AssetHandler::register),
               command(
                   RecordDigest.class,
-                  Feature.SPARSE_DIGESTS,
-                  Audit.never(),
+                  FormatFeature.SPARSE_DIGESTS,
+                  AuditEventDefinition.never(),
                   AssetHandler::recordDigest),
-              command(TouchAssets.class, Feature.BASE, Audit.never(), AssetHandler::touch)),
+              command(
+                  TouchAssets.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.never(),
+                  AssetHandler::touch)),
           TABLES);
 
   private final Sql sql;
   private final BlobRows blobs;
-  private final KeptBlobs kept;
+  private final BlobsKeptForBackups kept;
   private final SignatureHandler signatures;
   private final BuildHandler builds;
   private final ChannelHandler channels;
   private final UploadHandler uploads;
-  private final QuotaBook quotas;
-  private final Tally tally;
+  private final QuotaAccounting quotas;
+  private final RegistryCounters counters;
 
   AssetHandler(HandlerContext context) {
     this.sql = context.sql();
     this.blobs = new BlobRows(sql);
-    this.kept = new KeptBlobs(sql);
+    this.kept = new BlobsKeptForBackups(sql);
     this.signatures = new SignatureHandler(context);
     this.builds = new BuildHandler(context);
     this.channels = new ChannelHandler(context);
     this.uploads = new UploadHandler(context);
-    this.quotas = new QuotaBook(sql);
-    this.tally = context.tally();
+    this.quotas = new QuotaAccounting(sql);
+    this.counters = context.counters();
   }
 
-  Outcome register(RegisterAsset command, EntryTime time) {
+  Outcome register(RegisterAsset command, EntryContext time) {
     return admit(command, true, time);
   }
 
   /** Registers a set or one of its files. The caller has checked quotas for the set as a whole. */
-  Outcome registerPart(RegisterAsset command, EntryTime time) {
+  Outcome registerPart(RegisterAsset command, EntryContext time) {
     return admit(command, false, time);
   }
 
-  private Outcome admit(RegisterAsset command, boolean alone, EntryTime time) {
+  private Outcome admit(RegisterAsset command, boolean alone, EntryContext time) {
     Asset wanted = command.getAsset();
     Outcome malformed = AssetFields.malformed(wanted, time.formatLevel());
     if (malformed != null) {
@@ -163,7 +168,9 @@ final class AssetHandler {
       if (!uploadId.isEmpty()) {
         uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
       }
-      if (signatures.addAll(command) && holder.isPresent() && time.has(Feature.SIGNATURE_LISTS)) {
+      if (signatures.addAll(command)
+          && holder.isPresent()
+          && time.has(FormatFeature.SIGNATURE_LISTS)) {
         outcome =
             outcome.toBuilder()
                 .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
@@ -190,13 +197,13 @@ final class AssetHandler {
   private Outcome completedBefore(RegisterAsset command, String assetId) {
     Optional<Asset> asset = AssetRows.find(sql, assetId).map(Asset.Builder::build);
     if (asset.isEmpty()) {
-      return Outcomes.assetNotFound("upload_id", assetId);
+      return Rejections.assetNotFound("upload_id", assetId);
     }
     blobs.unreserve(command.getReservationId());
     return registered(asset.get(), true);
   }
 
-  private void completeBuilds(Asset asset, EntryTime time) {
+  private void completeBuilds(Asset asset, EntryContext time) {
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
         && asset.getType() != AssetType.ASSET_TYPE_SET
         && !SetRows.isFile(asset)) {
@@ -215,17 +222,17 @@ final class AssetHandler {
    * Returns a rejection if garbage collection could have deleted the new asset's blob; else null.
    */
   @Nullable Outcome unprotected(
-      RegisterAsset command, Optional<Reservation> reservation, EntryTime time) {
+      RegisterAsset command, Optional<Reservation> reservation, EntryContext time) {
     Asset wanted = command.getAsset();
     if (!command.getReservationId().isEmpty()) {
       if (reservation.isEmpty() || !reservation.get().live(time.clockMillis())) {
-        return Outcomes.rejected(
+        return Rejections.rejected(
             Rule.RULE_RESERVATION_EXPIRED,
             "reservation_id",
             "the reservation \"" + command.getReservationId() + "\" has expired or does not exist");
       }
       if (!reservation.get().isFor(wanted)) {
-        return Outcomes.invalid(
+        return Rejections.invalid(
             "reservation_id",
             "the reservation \"" + command.getReservationId() + "\" is for other bytes");
       }
@@ -236,7 +243,7 @@ final class AssetHandler {
   }
 
   private Outcome registerNew(
-      RegisterAsset command, Optional<Reservation> reservation, boolean alone, EntryTime time) {
+      RegisterAsset command, Optional<Reservation> reservation, boolean alone, EntryContext time) {
     String caller = time.caller();
     Asset wanted = command.getAsset();
     Outcome unprotected = unprotected(command, reservation, time);
@@ -254,15 +261,15 @@ final class AssetHandler {
     }
     Asset asset = AssetFields.stamped(wanted, time);
     insert(asset, time);
-    new DeletedRows(sql, time).removeReplacedBy(asset);
+    new DeletedAssetRows(sql, time).removeReplacedBy(asset);
     quotas.added(asset, caller, time);
     return registered(asset, false);
   }
 
   /** Inserts an imported asset that the caller has already validated. */
-  void add(Asset asset, EntryTime time) {
+  void add(Asset asset, EntryContext time) {
     restore(asset, "", time);
-    new DeletedRows(sql, time).removeReplacedBy(asset);
+    new DeletedAssetRows(sql, time).removeReplacedBy(asset);
   }
 
   /**
@@ -270,7 +277,7 @@ final class AssetHandler {
    *
    * @param owner the caller whose quota it counts against; empty for none
    */
-  void restore(Asset asset, String owner, EntryTime time) {
+  void restore(Asset asset, String owner, EntryContext time) {
     insert(asset, time);
     quotas.added(asset, owner, time);
     completeBuilds(asset, time);
@@ -280,11 +287,11 @@ final class AssetHandler {
    * Sets the time of last use of AVAILABLE assets, but never to an earlier one. Returns how many
    * assets it changed.
    */
-  Outcome touch(TouchAssets command, EntryTime time) {
+  Outcome touch(TouchAssets command, EntryContext time) {
     int count = 0;
     for (String id : command.getAssetIdsList()) {
       count +=
-          !time.has(Feature.ASSET_USE)
+          !time.has(FormatFeature.ASSET_USE)
               ? sql.update(TOUCH, time.wallSeconds(), id)
               : sql.update(TOUCH_ON_BOTH_CLOCKS, time.wallSeconds(), id, time.clockMillis());
     }
@@ -293,26 +300,29 @@ final class AssetHandler {
         .build();
   }
 
-  private Outcome recordDigest(RecordDigest command, EntryTime time) {
+  private Outcome recordDigest(RecordDigest command, EntryContext time) {
     new DigestRows(sql, time.formatLevel()).put(command.getChecksum(), command.getSparseDigest());
     return Outcome.newBuilder().setDigestRecorded(DigestRecorded.getDefaultInstance()).build();
   }
 
   private Outcome idTaken(
-      RegisterAsset command, Asset holder, Optional<Reservation> liveReservation, EntryTime time) {
+      RegisterAsset command,
+      Asset holder,
+      Optional<Reservation> liveReservation,
+      EntryContext time) {
     Asset wanted = command.getAsset();
     boolean uploaded = !command.getReservationId().isEmpty();
     if (holder.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
       return AssetFields.sameBlob(holder, wanted, uploaded)
           ? locationBeingDeleted(wanted)
-          : Outcomes.rejected(
+          : Rejections.rejected(
               Rule.RULE_ASSET_NOT_AVAILABLE,
               "asset.id",
               "the asset \"" + holder.getId() + "\" is being deleted");
     }
     Asset compared = LabelRows.comparable(sql, wanted, holder, time.formatLevel());
     if (!AssetFields.content(holder, uploaded).equals(AssetFields.content(compared, uploaded))) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_ASSET_EXISTS,
           "asset.id",
           "the id \"" + holder.getId() + "\" is taken by an asset with other content");
@@ -325,18 +335,19 @@ final class AssetHandler {
   }
 
   /** Registering an existing asset counts as use. */
-  private Asset used(Asset asset, EntryTime time) {
-    if (!time.has(Feature.ASSET_USE) || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
+  private Asset used(Asset asset, EntryContext time) {
+    if (!time.has(FormatFeature.ASSET_USE)
+        || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return asset;
     }
-    AssetUse.note(sql, asset.getId(), time);
+    AssetLastUse.record(sql, asset.getId(), time);
     return asset.toBuilder()
         .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()))
         .build();
   }
 
   /** Keeps a repaired asset's old blob location for backups, in case the missing blob reappears. */
-  private void keepLeft(Asset asset, EntryTime time) {
+  private void keepLeft(Asset asset, EntryContext time) {
     int backend = asset.getBackendValue();
     if (backend != StorageBackend.STORAGE_BACKEND_HTTP_VALUE
         && !blobs.used(backend, asset.getLocation())) {
@@ -346,12 +357,12 @@ final class AssetHandler {
 
   /** Repairs an asset whose blob was missing, by pointing it at the blob that was just uploaded. */
   private Asset healed(
-      Asset holder, Asset wanted, Optional<Reservation> liveReservation, EntryTime time) {
+      Asset holder, Asset wanted, Optional<Reservation> liveReservation, EntryContext time) {
     boolean stored = liveReservation.filter(reservation -> reservation.isFor(wanted)).isPresent();
     if (!stored || sql.update(HEAL, wanted.getLocation(), holder.getId()) == 0) {
       return holder;
     }
-    new Availability(sql, tally, time.formatLevel()).regain(holder.getId());
+    new AssetAvailability(sql, counters, time.formatLevel()).regain(holder.getId());
     keepLeft(holder, time);
     return AssetRows.find(sql, holder.getId()).orElseThrow().build();
   }
@@ -359,7 +370,7 @@ final class AssetHandler {
   /**
    * Repairs all assets whose missing blob has the same content as a newly uploaded file of a set.
    */
-  void healWith(RegisterAsset file, EntryTime time) {
+  void healWith(RegisterAsset file, EntryContext time) {
     Asset stored = file.getAsset();
     Optional<Reservation> reservation =
         blobs.reservation(file.getReservationId()).filter(held -> held.live(time.clockMillis()));
@@ -381,13 +392,13 @@ final class AssetHandler {
   }
 
   private static Outcome locationBeingDeleted(Asset wanted) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_LOCATION_BEING_DELETED,
         "asset.location",
         "an asset at \"" + wanted.getLocation() + "\" is being deleted; try again when it is gone");
   }
 
-  private void insert(Asset asset, EntryTime time) {
+  private void insert(Asset asset, EntryContext time) {
     sql.updateOne(
         INSERT,
         asset.getId(),
@@ -403,8 +414,8 @@ final class AssetHandler {
         asset.getLastAccessedAt(),
         asset.getBuildId(),
         asset.getSourceImage());
-    AssetUse.begin(sql, asset.getId(), time);
-    tally.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
+    AssetLastUse.begin(sql, asset.getId(), time);
+    counters.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
     LabelRows.insert(sql, asset);
     SearchIndex.update(sql, asset.getId(), time);
   }
@@ -413,10 +424,10 @@ final class AssetHandler {
     AssetRegistered registered = outcome.getAssetRegistered();
     String channel = command.getBuilt().getChannel();
     if (!channel.isEmpty()) {
-      return Audit.event(registered.getAsset().getId(), channel);
+      return AuditEventDefinition.event(registered.getAsset().getId(), channel);
     }
     return registered.getExisted() && !registered.getSigned()
         ? null
-        : Audit.event(registered.getAsset().getId());
+        : AuditEventDefinition.event(registered.getAsset().getId());
   }
 }

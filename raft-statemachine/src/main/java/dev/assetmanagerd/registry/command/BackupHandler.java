@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.BackupChanged;
@@ -13,15 +13,15 @@ import dev.assetmanagerd.log.v1.ForgetBackup;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TendBackups;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.BackupRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.blob.BackupRows;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -63,10 +63,10 @@ public final class BackupHandler {
    * of the latest such backup: later ones began when no asset had the blob. If an asset uses the
    * blob again and is deleted, the number is updated.
    */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.BACKUPS,
+              FormatFeature.BACKUPS,
               "backups",
               "SELECT number, id, state, lineage, location, keep_millis, expires_at, begun_at,"
                   + " completed_at, log_term, log_index, size_bytes, sha256, state_hash FROM backups"
@@ -91,7 +91,7 @@ public final class BackupHandler {
               ) STRICT
               """),
           table(
-              Feature.BACKUPS,
+              FormatFeature.BACKUPS,
               "kept_blobs",
               "SELECT location, backend, last_backup FROM kept_blobs ORDER BY location, backend",
               "TII",
@@ -111,30 +111,34 @@ public final class BackupHandler {
           List.of(
               command(
                   BeginBackup.class,
-                  Feature.BACKUPS,
-                  Audit.id(BeginBackup::getBackupId),
+                  FormatFeature.BACKUPS,
+                  AuditEventDefinition.id(BeginBackup::getBackupId),
                   BackupHandler::begin),
               command(
                   CompleteBackup.class,
-                  Feature.BACKUPS,
-                  Audit.id(CompleteBackup::getBackupId),
+                  FormatFeature.BACKUPS,
+                  AuditEventDefinition.id(CompleteBackup::getBackupId),
                   BackupHandler::complete),
               command(
                   ForgetBackup.class,
-                  Feature.BACKUPS,
-                  Audit.id(ForgetBackup::getBackupId),
+                  FormatFeature.BACKUPS,
+                  AuditEventDefinition.id(ForgetBackup::getBackupId),
                   BackupHandler::forget),
-              command(TendBackups.class, Feature.BACKUPS, Audit.noIds(), BackupHandler::tend)),
+              command(
+                  TendBackups.class,
+                  FormatFeature.BACKUPS,
+                  AuditEventDefinition.noIds(),
+                  BackupHandler::tend)),
           TABLES);
 
   private final Sql sql;
   private final BackupRows rows;
-  private final KeptBlobs kept;
+  private final BlobsKeptForBackups kept;
 
   BackupHandler(HandlerContext context) {
     this.sql = context.sql();
     this.rows = new BackupRows(sql);
-    this.kept = new KeptBlobs(sql);
+    this.kept = new BlobsKeptForBackups(sql);
   }
 
   /**
@@ -145,7 +149,7 @@ public final class BackupHandler {
    */
   private record RunOut(String id, boolean hasFile) {}
 
-  Outcome begin(BeginBackup command, EntryTime time) {
+  Outcome begin(BeginBackup command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -154,14 +158,14 @@ public final class BackupHandler {
     if (there.isPresent()) {
       return there.get().getLocation().equals(command.getLocation())
           ? begun(there.get())
-          : Outcomes.invalid(
+          : Rejections.invalid(
               "backup_id", "the backup \"" + command.getBackupId() + "\" has another location");
     }
     if (sql.integer(COUNT) >= BACKUPS_MAX) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_TOO_MANY_BACKUPS, "", BACKUPS_MAX + " backups are known; forget some first");
     }
-    new KeptBlobs(sql).listAll(time);
+    new BlobsKeptForBackups(sql).listAll(time);
     sql.updateOne(
         BEGIN,
         sql.integer(NEXT_NUMBER),
@@ -176,25 +180,25 @@ public final class BackupHandler {
 
   private static @Nullable Outcome malformed(BeginBackup command) {
     if (command.getBackupId().isEmpty()) {
-      return Outcomes.invalid("backup_id", "the backup has no id");
+      return Rejections.invalid("backup_id", "the backup has no id");
     }
     if (command.getKeepMillis() < 0) {
-      return Outcomes.invalid("keep_millis", command.getKeepMillis() + " is negative");
+      return Rejections.invalid("keep_millis", command.getKeepMillis() + " is negative");
     }
     if (command.getPendingMillis() <= 0) {
-      return Outcomes.invalid("pending_millis", command.getPendingMillis() + " is not 1 or more");
+      return Rejections.invalid("pending_millis", command.getPendingMillis() + " is not 1 or more");
     }
     return null;
   }
 
   /** Completing again changes nothing. A backup with a retention of zero is removed at once. */
-  Outcome complete(CompleteBackup command, EntryTime time) {
+  Outcome complete(CompleteBackup command, EntryContext time) {
     Optional<Backup> found = rows.find(command.getBackupId());
     if (found.isEmpty() || found.get().getState() == Backup.State.STATE_FORGETTING) {
       return notFound(command.getBackupId());
     }
     if (command.getSizeBytes() < 0) {
-      return Outcomes.invalid("size_bytes", command.getSizeBytes() + " is negative");
+      return Rejections.invalid("size_bytes", command.getSizeBytes() + " is negative");
     }
     Backup backup = found.get();
     if (backup.getState() == Backup.State.STATE_COMPLETE) {
@@ -233,10 +237,10 @@ public final class BackupHandler {
     return Outcome.newBuilder().setBackupForgotten(forgotten).build();
   }
 
-  Outcome tend(TendBackups command, EntryTime time) {
+  Outcome tend(TendBackups command, EntryContext time) {
     int limit = command.getLimit();
     if (limit < 1 || limit > TENDED_MAX) {
-      return Outcomes.invalid("limit", limit + " is not 1 to " + TENDED_MAX);
+      return Rejections.invalid("limit", limit + " is not 1 to " + TENDED_MAX);
     }
     List<RunOut> runOut =
         sql.list(
@@ -250,7 +254,7 @@ public final class BackupHandler {
       sql.updateOne(backup.hasFile() ? FORGETTING : REMOVE, backup.id());
       tended.addBackupIds(backup.id());
     }
-    KeptBlobs.Released released = kept.release(limit, command.getSpareThrough(), time);
+    BlobsKeptForBackups.Released released = kept.release(limit, command.getSpareThrough(), time);
     return Outcome.newBuilder()
         .setBackupsTended(
             tended
@@ -284,7 +288,7 @@ public final class BackupHandler {
   }
 
   private static Outcome notFound(String id) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_BACKUP_NOT_FOUND, "backup_id", "no backup has the id \"" + id + "\"");
   }
 }

@@ -14,18 +14,18 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.AssetSize;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.AssetSizeLimit;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.Availability;
-import dev.assetmanagerd.registry.table.BlobRows;
-import dev.assetmanagerd.registry.table.ErasureRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.AssetAvailability;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -90,31 +90,47 @@ final class BlobHandler {
       new RegistryFeature<>(
           BlobHandler::new,
           List.of(
-              command(ReserveBlob.class, Feature.BASE, Audit.never(), BlobHandler::reserve),
+              command(
+                  ReserveBlob.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.never(),
+                  BlobHandler::reserve),
               command(
                   ReserveUniqueBlobs.class,
-                  Feature.UNIQUE_LOCATIONS,
-                  Audit.never(),
+                  FormatFeature.UNIQUE_LOCATIONS,
+                  AuditEventDefinition.never(),
                   BlobHandler::reserveUnique),
-              command(CondemnBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::condemn),
-              command(ForgetBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::forget),
-              command(NoteBlobs.class, Feature.BASE, Audit.noIds(), BlobHandler::note)),
+              command(
+                  CondemnBlobs.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.noIds(),
+                  BlobHandler::condemn),
+              command(
+                  ForgetBlobs.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.noIds(),
+                  BlobHandler::forget),
+              command(
+                  NoteBlobs.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.noIds(),
+                  BlobHandler::record)),
           List.of());
 
   private final Sql sql;
   private final BlobRows blobs;
-  private final KeptBlobs kept;
-  private final Tally tally;
+  private final BlobsKeptForBackups kept;
+  private final RegistryCounters counters;
 
   BlobHandler(HandlerContext context) {
     this.sql = context.sql();
     this.blobs = new BlobRows(sql);
-    this.kept = new KeptBlobs(sql);
-    this.tally = context.tally();
+    this.kept = new BlobsKeptForBackups(sql);
+    this.counters = context.counters();
   }
 
   /** Reserving again with the same id extends a reservation that has not expired. */
-  Outcome reserve(ReserveBlob command, EntryTime time) {
+  Outcome reserve(ReserveBlob command, EntryContext time) {
     Outcome malformed = malformed(command, time.formatLevel());
     if (malformed != null) {
       return malformed;
@@ -130,7 +146,7 @@ final class BlobHandler {
         .build();
   }
 
-  Outcome reserveUnique(ReserveUniqueBlobs command, EntryTime time) {
+  Outcome reserveUnique(ReserveUniqueBlobs command, EntryContext time) {
     Set<String> ids = new HashSet<>();
     for (ReserveBlob blob : command.getBlobsList()) {
       Outcome malformed = malformed(blob, time.formatLevel());
@@ -139,7 +155,7 @@ final class BlobHandler {
       }
       String id = blob.getReservationId();
       if (!ids.add(id) || blobs.reservation(id).isPresent()) {
-        return Outcomes.invalid("reservation_id", "the reservation \"" + id + "\" exists");
+        return Rejections.invalid("reservation_id", "the reservation \"" + id + "\" exists");
       }
     }
     BlobsReserved.Builder reserved = BlobsReserved.newBuilder();
@@ -151,7 +167,7 @@ final class BlobHandler {
     return Outcome.newBuilder().setBlobsReserved(reserved).build();
   }
 
-  private BlobReserved add(ReserveBlob command, String location, EntryTime time) {
+  private BlobReserved add(ReserveBlob command, String location, EntryContext time) {
     sql.updateOne(
         RESERVE,
         command.getReservationId(),
@@ -168,7 +184,7 @@ final class BlobHandler {
    * Marks blobs for deletion, unless they are in use, reserved, kept for a backup or already
    * marked.
    */
-  Outcome condemn(CondemnBlobs command, EntryTime time) {
+  Outcome condemn(CondemnBlobs command, EntryContext time) {
     int backend = command.getBackendValue();
     Outcome malformed = malformed(backend, command.getLocationsList());
     if (malformed != null) {
@@ -193,7 +209,7 @@ final class BlobHandler {
    * Records that condemned blobs were deleted. Ignores blobs that are not condemned, or still have
    * an asset.
    */
-  Outcome forget(ForgetBlobs command, EntryTime time) {
+  Outcome forget(ForgetBlobs command, EntryContext time) {
     int backend = command.getBackendValue();
     Outcome malformed = malformed(backend, command.getLocationsList());
     if (malformed != null) {
@@ -209,8 +225,8 @@ final class BlobHandler {
   }
 
   /** Records which assets' blobs are missing or have reappeared. Existing leases are unaffected. */
-  Outcome note(NoteBlobs command, EntryTime time) {
-    Availability availability = new Availability(sql, tally, time.formatLevel());
+  Outcome record(NoteBlobs command, EntryContext time) {
+    AssetAvailability availability = new AssetAvailability(sql, counters, time.formatLevel());
     int missing = 0;
     for (String id : command.getMissingAssetIdsList()) {
       missing += availability.lose(id) ? 1 : 0;
@@ -226,44 +242,44 @@ final class BlobHandler {
 
   private static @Nullable Outcome malformed(int backend, List<String> locations) {
     if (backend <= 0) {
-      return Outcomes.invalid("backend", "the blobs have no storage backend");
+      return Rejections.invalid("backend", "the blobs have no storage backend");
     }
-    return locations.contains("") ? Outcomes.invalid("locations", "a location is empty") : null;
+    return locations.contains("") ? Rejections.invalid("locations", "a location is empty") : null;
   }
 
   private static @Nullable Outcome malformed(ReserveBlob command, int formatLevel) {
     if (command.getReservationId().isEmpty()) {
-      return Outcomes.invalid("reservation_id", "the reservation has no id");
+      return Rejections.invalid("reservation_id", "the reservation has no id");
     }
     if (command.getBackendValue() <= 0) {
-      return Outcomes.invalid("backend", "the blob has no storage backend");
+      return Rejections.invalid("backend", "the blob has no storage backend");
     }
     if (!BlobName.isChecksum(command.getChecksum())) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "checksum", "\"" + command.getChecksum() + "\" is not a SHA-256 in lower-case hex");
     }
     if (command.getSizeBytes() < 0) {
-      return Outcomes.invalid("size_bytes", command.getSizeBytes() + " is negative");
+      return Rejections.invalid("size_bytes", command.getSizeBytes() + " is negative");
     }
     if (command.getTtlMillis() <= 0) {
-      return Outcomes.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
+      return Rejections.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
     }
-    return AssetSize.refusal("size_bytes", command.getSizeBytes(), formatLevel);
+    return AssetSizeLimit.refusal("size_bytes", command.getSizeBytes(), formatLevel);
   }
 
   private Outcome prolong(
-      ReserveBlob command, BlobRows.Reservation held, long expiresAt, EntryTime time) {
+      ReserveBlob command, BlobRows.Reservation held, long expiresAt, EntryContext time) {
     boolean same =
         held.backend() == command.getBackendValue()
             && held.checksum().equals(command.getChecksum())
             && held.sizeBytes() == command.getSizeBytes();
     if (!same) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "reservation_id",
           "the reservation \"" + command.getReservationId() + "\" is for other bytes");
     }
     if (!held.live(time.clockMillis())) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_RESERVATION_EXPIRED,
           "reservation_id",
           "the reservation \"" + command.getReservationId() + "\" has expired");
@@ -293,7 +309,7 @@ final class BlobHandler {
    * Returns the location of an AVAILABLE asset with the same bytes, otherwise that of an asset
    * whose blob is missing, which the upload then repairs.
    */
-  private Optional<String> existing(ReserveBlob command, EntryTime time) {
+  private Optional<String> existing(ReserveBlob command, EntryContext time) {
     return withBytes(command, AVAILABLE, time).or(() -> withBytes(command, ERROR, time));
   }
 
@@ -301,7 +317,7 @@ final class BlobHandler {
    * Chooses a location that was never used before. A retry gets the location of its earlier
    * attempt, so that it leaves no orphaned blob.
    */
-  private String uniqueName(ReserveBlob command, EntryTime time) {
+  private String uniqueName(ReserveBlob command, EntryContext time) {
     long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000;
     return sql.first(
             RESERVED_LOCATION,
@@ -317,7 +333,7 @@ final class BlobHandler {
                     : nextName(command, time));
   }
 
-  private Optional<String> withBytes(ReserveBlob command, int status, EntryTime time) {
+  private Optional<String> withBytes(ReserveBlob command, int status, EntryContext time) {
     return sql.first(
         STORED,
         row -> row.text(1),
@@ -333,7 +349,7 @@ final class BlobHandler {
    * Returns the location after the last condemned one. Numbers only increase while a tombstone for
    * these bytes exists, so concurrent uploads of the same bytes get the same location.
    */
-  private String nextName(ReserveBlob command, EntryTime time) {
+  private String nextName(ReserveBlob command, EntryContext time) {
     long last =
         sql.first(
                 LAST_NUMBER,
@@ -341,7 +357,9 @@ final class BlobHandler {
                 command.getChecksum(),
                 command.getBackendValue(),
                 time.clockMillis(),
-                time.has(Feature.UNIQUE_LOCATIONS) ? BlobName.FIRST_UNIQUE : BlobName.END_OF_UNIQUE,
+                time.has(FormatFeature.UNIQUE_LOCATIONS)
+                    ? BlobName.FIRST_UNIQUE
+                    : BlobName.END_OF_UNIQUE,
                 BlobName.END_OF_UNIQUE)
             .orElse(0L);
     return last < BlobName.MAX_NUMBER
@@ -349,7 +367,7 @@ final class BlobHandler {
         : firstFreeName(command, 1, time);
   }
 
-  private String firstFreeName(ReserveBlob command, long firstNumber, EntryTime time) {
+  private String firstFreeName(ReserveBlob command, long firstNumber, EntryContext time) {
     long number = firstNumber;
     String name = new BlobName(command.getChecksum(), number).location();
     while (blobs.tombstone(command.getBackendValue(), name, time.clockMillis())) {

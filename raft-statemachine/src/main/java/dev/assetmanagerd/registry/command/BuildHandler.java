@@ -13,20 +13,20 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PullOrder;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AssetQuery;
-import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.Listing;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.Statuses;
-import dev.assetmanagerd.registry.table.Table;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.search.AssetListing;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -43,24 +43,24 @@ final class BuildHandler {
           List.of(
               command(
                   RequestBuild.class,
-                  Feature.BASE,
-                  Audit.id(RequestBuild::getSuggestedAssetId)
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(RequestBuild::getSuggestedAssetId)
                       .onSuccess(
                           (command, outcome) ->
                               outcome.getBuildRequested().getCreated()
-                                  ? Audit.event(
+                                  ? AuditEventDefinition.event(
                                       outcome.getBuildRequested().getBuild().getSuggestedAssetId())
                                   : null),
                   BuildHandler::request)),
           List.of(
-              Table.table(
-                  Feature.PULLS,
+              TableDefinition.table(
+                  FormatFeature.PULLS,
                   "pulls",
                   "SELECT key, pull_order FROM pulls ORDER BY key",
                   "TB",
                   "CREATE TABLE pulls (key TEXT NOT NULL PRIMARY KEY REFERENCES builds (key) ON DELETE CASCADE, pull_order BLOB NOT NULL) STRICT"),
-              Table.table(
-                  Feature.PULLS,
+              TableDefinition.table(
+                  FormatFeature.PULLS,
                   "asset_metadata",
                   "SELECT asset_id, json FROM asset_metadata ORDER BY asset_id",
                   "TB",
@@ -68,19 +68,19 @@ final class BuildHandler {
 
   private final Sql sql;
   private final BuildRows builds;
-  private final Tally tally;
+  private final RegistryCounters counters;
 
   BuildHandler(HandlerContext context) {
     this.sql = context.sql();
     this.builds = new BuildRows(sql);
-    this.tally = context.tally();
+    this.counters = context.counters();
   }
 
   /**
    * Searches for the asset while the command is applied. So of several concurrent requests, one
    * creates the build, and the others join it.
    */
-  Outcome request(RequestBuild command, EntryTime time) {
+  Outcome request(RequestBuild command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -114,18 +114,18 @@ final class BuildHandler {
   }
 
   /** Completes the unfinished builds that this AVAILABLE asset is the result of. */
-  void completeBy(Asset asset, EntryTime time) {
+  void completeBy(Asset asset, EntryContext time) {
     for (Build build : builds.thatMade(asset)) {
-      if (time.has(Feature.DISTINCT_BUILD_RESULTS) && BuildRows.contradicts(build, asset)) {
+      if (time.has(FormatFeature.DISTINCT_BUILD_RESULTS) && BuildRows.contradicts(build, asset)) {
         continue;
       }
       builds.update(completed(build.toBuilder(), asset.getId(), time));
-      tally.buildMoved(Build.State.STATE_COMPLETED);
+      counters.buildMoved(Build.State.STATE_COMPLETED);
     }
   }
 
   /** The final state of a build whose asset exists. */
-  static Build completed(Build.Builder build, String assetId, EntryTime time) {
+  static Build completed(Build.Builder build, String assetId, EntryContext time) {
     return build
         .setState(State.STATE_COMPLETED)
         .setAssetId(assetId)
@@ -139,34 +139,34 @@ final class BuildHandler {
 
   private static @Nullable Outcome malformed(RequestBuild command) {
     if (!BlobName.isChecksum(command.getKey())) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "key", "\"" + command.getKey() + "\" is not a SHA-256 in lower-case hex");
     }
     if (command.getImage().isEmpty()) {
-      return Outcomes.invalid("image", "the build has no image");
+      return Rejections.invalid("image", "the build has no image");
     }
     if (command.getSuggestedAssetId().isEmpty()) {
-      return Outcomes.invalid("suggested_asset_id", "the build suggests no id for its result");
+      return Rejections.invalid("suggested_asset_id", "the build suggests no id for its result");
     }
     if (command.getType() != AssetType.ASSET_TYPE_UNSPECIFIED
         && command.getType() != AssetType.ASSET_TYPE_ROOTFS) {
-      return Outcomes.invalid("type", command.getType() + " is not a type that builds produce");
+      return Rejections.invalid("type", command.getType() + " is not a type that builds produce");
     }
     Map<String, String> selector = command.getSelectorMap();
     if (!command.getPull().isEmpty() && !selector.isEmpty()) {
-      return Outcomes.invalid("selector", "a pull has none");
+      return Rejections.invalid("selector", "a pull has none");
     }
     if (command.getPull().isEmpty()
         && !command.getImage().equals(selector.get(BuildRows.IMAGE_LABEL))) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "selector", "its " + BuildRows.IMAGE_LABEL + " is not the image of the build");
     }
-    if (selector.size() > Listing.LABELS_MAX) {
-      return Outcomes.invalid(
+    if (selector.size() > AssetListing.LABELS_MAX) {
+      return Rejections.invalid(
           "selector", selector.size() + " are more labels than a query may have");
     }
     if (command.getTimeoutMillis() <= 0) {
-      return Outcomes.invalid("timeout_millis", command.getTimeoutMillis() + " is not 1 or more");
+      return Rejections.invalid("timeout_millis", command.getTimeoutMillis() + " is not 1 or more");
     }
     return null;
   }
@@ -180,7 +180,7 @@ final class BuildHandler {
             command.getSelectorMap(),
             null,
             1);
-    List<Asset> found = new Listing(sql).page(query).assets();
+    List<Asset> found = new AssetListing(sql).page(query).assets();
     return found.stream().findFirst();
   }
 
@@ -189,18 +189,18 @@ final class BuildHandler {
    * retried yet; or it is complete and its asset still exists as it was built. In the last case the
    * query does not find the asset, and another build would not change that.
    */
-  private boolean isAnswer(Build build, EntryTime time) {
+  private boolean isAnswer(Build build, EntryContext time) {
     return switch (build.getState()) {
       case STATE_FAILED -> time.clockMillis() < build.getNotBeforeMillis();
       case STATE_COMPLETED ->
-          Statuses.isAvailable(sql, build.getAssetId())
-              && (!time.has(Feature.REBUILD_AFTER_RELABEL) || isAsBuilt(build, time));
+          AssetStatusChecks.isAvailable(sql, build.getAssetId())
+              && (!time.has(FormatFeature.REBUILD_AFTER_RELABEL) || isAsBuilt(build, time));
       default -> true;
     };
   }
 
   /** False if somebody has changed the labels of the result, or a later asset has its id. */
-  private boolean isAsBuilt(Build build, EntryTime time) {
+  private boolean isAsBuilt(Build build, EntryContext time) {
     return LabelRows.revision(sql, build.getAssetId(), time.formatLevel()) == 0
         && AssetRows.find(sql, build.getAssetId()).orElseThrow().getCreatedAt()
             <= build.getChangedAt();
@@ -210,7 +210,7 @@ final class BuildHandler {
    * Creates a build in the WANTED state. It inherits the previous build's attempt number, by which
    * builderd identifies attempts, and its count of consecutive failures.
    */
-  private Build wanted(RequestBuild command, Optional<Build> before, EntryTime time) {
+  private Build wanted(RequestBuild command, Optional<Build> before, EntryContext time) {
     return Build.newBuilder()
         .setKey(command.getKey())
         .setImage(command.getImage())
@@ -228,8 +228,8 @@ final class BuildHandler {
   }
 
   /** If two builds shared an id, the result of the first would complete both. */
-  private String resultId(RequestBuild command, EntryTime time) {
-    return time.has(Feature.DISTINCT_BUILD_RESULTS)
+  private String resultId(RequestBuild command, EntryContext time) {
+    return time.has(FormatFeature.DISTINCT_BUILD_RESULTS)
             && command.getPull().isEmpty()
             && builds.isSuggested(command.getSuggestedAssetId())
         ? "build-" + command.getKey().substring(0, 24) + "-" + time.clockMillis()

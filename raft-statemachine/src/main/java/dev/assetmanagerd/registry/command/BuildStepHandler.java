@@ -9,14 +9,14 @@ import dev.assetmanagerd.log.v1.Build.State;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.BuildRows;
-import dev.assetmanagerd.registry.table.Statuses;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -46,27 +46,31 @@ final class BuildStepHandler {
       new RegistryFeature<>(
           BuildStepHandler::new,
           List.of(
-              command(AdvanceBuild.class, Feature.BASE, Audit.noIds(), BuildStepHandler::advance)),
+              command(
+                  AdvanceBuild.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.noIds(),
+                  BuildStepHandler::advance)),
           List.of());
 
   private final Sql sql;
   private final BuildRows builds;
-  private final Tally tally;
+  private final RegistryCounters counters;
 
   BuildStepHandler(HandlerContext context) {
     this.sql = context.sql();
     this.builds = new BuildRows(sql);
-    this.tally = context.tally();
+    this.counters = context.counters();
   }
 
-  Outcome advance(AdvanceBuild command, EntryTime time) {
+  Outcome advance(AdvanceBuild command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
     Optional<Build> found = builds.find(command.getKey());
     if (found.isEmpty()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_BUILD_NOT_FOUND, "key", "no build has the key \"" + command.getKey() + "\"");
     }
     Build before = found.get();
@@ -74,14 +78,14 @@ final class BuildStepHandler {
       return advanced(before, false);
     }
     if (command.hasComplete()) {
-      Outcome missing = Statuses.notAvailable(sql, command.getComplete().getAssetId());
+      Outcome missing = AssetStatusChecks.notAvailable(sql, command.getComplete().getAssetId());
       if (missing != null) {
         return missing;
       }
     }
     Build after = after(before.toBuilder(), command, time);
     builds.update(after);
-    tally.buildMoved(after.getState());
+    counters.buildMoved(after.getState());
     return advanced(after, true);
   }
 
@@ -89,26 +93,26 @@ final class BuildStepHandler {
     return switch (command.getStepCase()) {
       case STARTED ->
           command.getStarted().getBuildId().isEmpty()
-              ? Outcomes.invalid("started.build_id", "the build id from builderd is missing")
+              ? Rejections.invalid("started.build_id", "the build id from builderd is missing")
               : null;
       case PROGRESS -> {
         int percent = command.getProgress().getPercent();
         yield percent < 0 || percent > 100
-            ? Outcomes.invalid("progress.percent", percent + " is not between 0 and 100")
+            ? Rejections.invalid("progress.percent", percent + " is not between 0 and 100")
             : null;
       }
       case RETRY -> notNegative("retry.after_millis", command.getRetry().getAfterMillis());
       case FAIL -> notNegative("fail.keep_millis", command.getFail().getKeepMillis());
-      case STEP_NOT_SET -> Outcomes.invalid("step", "the command has no step");
+      case STEP_NOT_SET -> Rejections.invalid("step", "the command has no step");
       case STARTING, COMPLETE -> null;
     };
   }
 
   private static @Nullable Outcome notNegative(String field, long millis) {
-    return millis < 0 ? Outcomes.invalid(field, millis + " is negative") : null;
+    return millis < 0 ? Rejections.invalid(field, millis + " is negative") : null;
   }
 
-  private static boolean fits(Build build, AdvanceBuild command, EntryTime time) {
+  private static boolean fits(Build build, AdvanceBuild command, EntryContext time) {
     State state = build.getState();
     return switch (command.getStepCase()) {
       case STARTING ->
@@ -122,7 +126,7 @@ final class BuildStepHandler {
     };
   }
 
-  private static Build after(Build.Builder build, AdvanceBuild command, EntryTime time) {
+  private static Build after(Build.Builder build, AdvanceBuild command, EntryContext time) {
     build.setChangedAt(time.wallSeconds());
     if (command.getStepCase() != StepCase.PROGRESS) {
       build.setSinceMillis(time.clockMillis());
@@ -159,7 +163,7 @@ final class BuildStepHandler {
    * Keeps builderd's id, because the result of an abandoned attempt may still arrive and is
    * recognized by it.
    */
-  private static Build retried(Build.Builder build, AdvanceBuild.Retry retry, EntryTime time) {
+  private static Build retried(Build.Builder build, AdvanceBuild.Retry retry, EntryContext time) {
     return build
         .setState(State.STATE_WANTED)
         .setError(retry.getError())
@@ -167,7 +171,7 @@ final class BuildStepHandler {
         .build();
   }
 
-  private static Build failed(Build.Builder build, AdvanceBuild.Fail fail, EntryTime time) {
+  private static Build failed(Build.Builder build, AdvanceBuild.Fail fail, EntryContext time) {
     return build
         .setState(State.STATE_FAILED)
         .setError(fail.getError())

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -20,16 +20,16 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.model.ChannelRules;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.ChangeCapture;
+import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.Statuses;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import dev.assetmanagerd.watch.v1.Change;
 import java.util.List;
 import java.util.Optional;
@@ -47,10 +47,10 @@ public final class ChannelHandler {
       Outcome.newBuilder().setChannelDeleted(ChannelDeleted.getDefaultInstance()).build();
 
   /** The BLOB columns hold Protobuf messages. For role, see {@link ChannelRows.Role}. */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.CHANNELS,
+              FormatFeature.CHANNELS,
               "channels",
               "SELECT name, type, channel FROM channels ORDER BY name",
               "TIB",
@@ -62,7 +62,7 @@ public final class ChannelHandler {
               ) STRICT
               """),
           table(
-              Feature.CHANNELS,
+              FormatFeature.CHANNELS,
               "channel_moves",
               "SELECT name, move FROM channel_moves ORDER BY name, revision",
               "TB",
@@ -75,7 +75,7 @@ public final class ChannelHandler {
               ) STRICT, WITHOUT ROWID
               """),
           table(
-              Feature.CHANNELS,
+              FormatFeature.CHANNELS,
               "channel_assets",
               "SELECT name, role, asset_id FROM channel_assets ORDER BY name, role, asset_id",
               "TIT",
@@ -97,27 +97,29 @@ public final class ChannelHandler {
           List.of(
               command(
                   MoveChannel.class,
-                  Feature.CHANNELS,
-                  Audit.ids(
+                  FormatFeature.CHANNELS,
+                  AuditEventDefinition.ids(
                           (MoveChannel command) ->
-                              Audit.idAnd(
-                                  command.getName(), Audit.idAnd(command.getAssetId(), List.of())))
+                              AuditEventDefinition.idAnd(
+                                  command.getName(),
+                                  AuditEventDefinition.idAnd(command.getAssetId(), List.of())))
                       .onSuccess(ChannelHandler::event),
                   ChannelHandler::move),
               command(
                   RollBackChannel.class,
-                  Feature.CHANNELS,
-                  Audit.id(RollBackChannel::getName).onSuccess(ChannelHandler::event),
+                  FormatFeature.CHANNELS,
+                  AuditEventDefinition.id(RollBackChannel::getName)
+                      .onSuccess(ChannelHandler::event),
                   ChannelHandler::rollBack),
               command(
                   EndWarming.class,
-                  Feature.CHANNELS,
-                  Audit.<EndWarming>noIds().onSuccess(ChannelHandler::event),
+                  FormatFeature.CHANNELS,
+                  AuditEventDefinition.<EndWarming>noIds().onSuccess(ChannelHandler::event),
                   ChannelHandler::endWarming),
               command(
                   DeleteChannel.class,
-                  Feature.CHANNELS,
-                  Audit.id(DeleteChannel::getName),
+                  FormatFeature.CHANNELS,
+                  AuditEventDefinition.id(DeleteChannel::getName),
                   ChannelHandler::delete)),
           TABLES);
 
@@ -127,11 +129,11 @@ public final class ChannelHandler {
 
   ChannelHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.rows = new ChannelRows(sql, Feature.CHANNELS.level());
+    this.rows = new ChannelRows(sql, FormatFeature.CHANNELS.level());
     this.changes = context.changes();
   }
 
-  Outcome move(MoveChannel command, EntryTime time) {
+  Outcome move(MoveChannel command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -176,7 +178,7 @@ public final class ChannelHandler {
   }
 
   private static Outcome tooMany() {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_TOO_MANY_CHANNELS,
         "name",
         "there are " + CHANNELS_MAX + " channels; delete some first");
@@ -197,18 +199,18 @@ public final class ChannelHandler {
 
   private static @Nullable Outcome malformed(MoveChannel command) {
     if (!ChannelRules.isName(command.getName())) {
-      return Outcomes.invalid("name", "\"" + command.getName() + "\" has no slash");
+      return Rejections.invalid("name", "\"" + command.getName() + "\" has no slash");
     }
     if (command.getKeep() < 0 || command.getKeep() > KEEP_MAX) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "keep", "is " + command.getKeep() + "; must be from 0 to " + KEEP_MAX);
     }
     if (command.getWarmPercent() < 0 || command.getWarmPercent() > 99) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "warm.percent", "is " + command.getWarmPercent() + "; must be from 1 to 100");
     }
     return command.getWarmMillis() < 0
-        ? Outcomes.invalid("warm_millis", command.getWarmMillis() + " is negative")
+        ? Rejections.invalid("warm_millis", command.getWarmMillis() + " is negative")
         : null;
   }
 
@@ -219,8 +221,8 @@ public final class ChannelHandler {
   private @Nullable Outcome unfit(String name, Asset.Builder target) {
     int type = rows.type(name).orElse(target.getTypeValue());
     return type == target.getTypeValue()
-        ? Statuses.notAvailable(sql, target.getId())
-        : Outcomes.rejected(
+        ? AssetStatusChecks.notAvailable(sql, target.getId())
+        : Rejections.rejected(
             Rule.RULE_WRONG_TARGET,
             "asset_id",
             "the asset \"%s\" is %s, and the channel \"%s\" is for %s"
@@ -228,7 +230,7 @@ public final class ChannelHandler {
   }
 
   private static void point(
-      Channel.Builder channel, Asset.Builder target, Note note, EntryTime time) {
+      Channel.Builder channel, Asset.Builder target, Note note, EntryContext time) {
     channel.clearWarming();
     if (!target.getId().equals(channel.getCurrent().getAssetId())) {
       channel.setCurrent(
@@ -238,7 +240,7 @@ public final class ChannelHandler {
   }
 
   private static Move.Builder nextMove(
-      Channel.Builder channel, Asset.Builder target, Note note, EntryTime time) {
+      Channel.Builder channel, Asset.Builder target, Note note, EntryContext time) {
     return Move.newBuilder()
         .setRevision(channel.getCurrent().getRevision() + 1)
         .setAssetId(target.getId())
@@ -251,7 +253,7 @@ public final class ChannelHandler {
    * Points a channel at an earlier target. A second rollback goes further back; it does not undo
    * the first.
    */
-  Outcome rollBack(RollBackChannel command, EntryTime time) {
+  Outcome rollBack(RollBackChannel command, EntryContext time) {
     Optional<Channel> before = rows.find(command.getName());
     if (before.isEmpty()) {
       return missing(command.getName());
@@ -291,7 +293,7 @@ public final class ChannelHandler {
     return saved(channel, target.get(), before);
   }
 
-  Outcome endWarming(EndWarming command, EntryTime time) {
+  Outcome endWarming(EndWarming command, EntryContext time) {
     Optional<Channel> before =
         rows.find(command.getName())
             .filter(ChannelRules::isWarming)
@@ -299,7 +301,7 @@ public final class ChannelHandler {
             .filter(
                 channel -> channel.getWarming().getDeadlineMillis() == command.getDeadlineMillis());
     if (before.isEmpty()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_CHANGED, "name", "\"" + command.getName() + "\" does not wait for this move");
     }
     Channel.Builder channel = before.get().toBuilder();
@@ -307,7 +309,7 @@ public final class ChannelHandler {
     if (!command.getError().isEmpty()) {
       channel.getWarmingBuilder().setError(command.getError());
     } else if (target.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
-      if (time.has(Feature.WARM_HOSTS)) {
+      if (time.has(FormatFeature.WARM_HOSTS)) {
         channel.setWarmHosts(channel.getWarming().getHosts());
       }
       point(channel, target, channel.getWarming().getNote(), time);
@@ -340,16 +342,16 @@ public final class ChannelHandler {
   }
 
   private static Outcome missing(String name) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_CHANNEL_NOT_FOUND, "name", "there is no channel \"" + name + "\"");
   }
 
   private static Outcome wrongRevision(String message) {
-    return Outcomes.rejected(Rule.RULE_WRONG_TARGET, "to_revision", message);
+    return Rejections.rejected(Rule.RULE_WRONG_TARGET, "to_revision", message);
   }
 
   private static Outcome changed(Channel.Builder channel, long expected) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_CHANGED,
         "expected_revision",
         "is %d, but \"%s\" has revision %d"
@@ -358,7 +360,7 @@ public final class ChannelHandler {
 
   private static AuditedChange.Builder event(Object command, Outcome outcome) {
     Channel channel = outcome.getChannelChanged().getChannel();
-    return Audit.event(
+    return AuditEventDefinition.event(
         channel.getName(),
         channel.hasWarming()
             ? channel.getWarming().getAssetId()

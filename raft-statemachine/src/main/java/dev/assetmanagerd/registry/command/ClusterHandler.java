@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.log.v1.CheckReplicas;
 import dev.assetmanagerd.log.v1.ClusterOperation;
@@ -14,12 +14,12 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RaiseFormatLevel;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReplicasChecked;
-import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.audit.AuditTrail;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.util.List;
 
 /** Raises the format level, records the members, and sets the limits of the audit trail. */
@@ -41,21 +41,21 @@ final class ClusterHandler {
    * in a row of audit_entries. Events have consecutive numbers; last_event and clock_millis belong
    * to the last one of a row. audit_policy is empty until a leader has written its configuration.
    */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.CLUSTER_COMMANDS,
+              FormatFeature.CLUSTER_COMMANDS,
               "format_level",
               "SELECT user_version FROM pragma_user_version",
               "I"),
           table(
-              Feature.MEMBER_NOTES,
+              FormatFeature.MEMBER_NOTES,
               "noted_members",
               "SELECT id FROM noted_members ORDER BY id",
               "T",
               "CREATE TABLE noted_members (id TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID"),
           table(
-              Feature.AUDIT,
+              FormatFeature.AUDIT,
               "audit_policy",
               "SELECT retention_millis, max_events FROM audit_policy",
               "II",
@@ -67,18 +67,18 @@ final class ClusterHandler {
               ) STRICT
               """),
           table(
-              Feature.AUDIT,
+              FormatFeature.AUDIT,
               "audit_tail",
               AuditTrail.TAIL,
               "B",
               "ALTER TABLE progress ADD COLUMN audit_tail BLOB NOT NULL DEFAULT x''"),
           table(
-              Feature.AUDIT,
+              FormatFeature.AUDIT,
               "audit_begin",
               "SELECT last_event, clock_millis FROM audit_entries ORDER BY last_event LIMIT 1",
               "II"),
           table(
-              Feature.AUDIT,
+              FormatFeature.AUDIT,
               "audit_entries",
               "SELECT last_event, clock_millis, entries FROM audit_entries"
                   + " WHERE last_event > (SELECT max(last_event) FROM audit_entries) - "
@@ -99,28 +99,32 @@ final class ClusterHandler {
           List.of(
               command(
                   RaiseFormatLevel.class,
-                  Feature.CLUSTER_COMMANDS,
-                  Audit.noIds(),
+                  FormatFeature.CLUSTER_COMMANDS,
+                  AuditEventDefinition.noIds(),
                   ClusterHandler::raise),
               command(
                   CheckReplicas.class,
-                  Feature.CLUSTER_COMMANDS,
-                  Audit.noIds(),
+                  FormatFeature.CLUSTER_COMMANDS,
+                  AuditEventDefinition.noIds(),
                   (handler, command) -> CHECKED),
               command(
                   ClusterOperation.class,
-                  Feature.CLUSTER_COMMANDS,
-                  Audit.<ClusterOperation>noIds()
+                  FormatFeature.CLUSTER_COMMANDS,
+                  AuditEventDefinition.<ClusterOperation>noIds()
                       .onSuccess(
                           (command, outcome) ->
-                              Audit.event(command.getNodeIdsList())
+                              AuditEventDefinition.event(command.getNodeIdsList())
                                   .setRefusal(command.getRefusal())),
                   (handler, command) -> NOTED),
-              command(NoteMember.class, Feature.MEMBER_NOTES, Audit.noIds(), ClusterHandler::note),
+              command(
+                  NoteMember.class,
+                  FormatFeature.MEMBER_NOTES,
+                  AuditEventDefinition.noIds(),
+                  ClusterHandler::record),
               command(
                   KeepAudit.class,
-                  Feature.AUDIT,
-                  Audit.noIds(),
+                  FormatFeature.AUDIT,
+                  AuditEventDefinition.noIds(),
                   (handler, command) -> handler.context.audit().keep(command))),
           TABLES);
 
@@ -130,19 +134,19 @@ final class ClusterHandler {
     this.context = context;
   }
 
-  Outcome note(NoteMember command) {
+  Outcome record(NoteMember command) {
     if (command.getNodeId().isEmpty()) {
-      return Outcomes.invalid("node_id", "is empty");
+      return Rejections.invalid("node_id", "is empty");
     }
     boolean added = context.sql().update(ADD, command.getNodeId()) > 0;
     return Outcome.newBuilder().setMemberNoted(MemberNoted.newBuilder().setAdded(added)).build();
   }
 
-  Outcome raise(RaiseFormatLevel command, EntryTime time) {
+  Outcome raise(RaiseFormatLevel command, EntryContext time) {
     int from = time.formatLevel();
     int level = command.getLevel();
     if (level < from) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rejection.Rule.RULE_FORMAT_LEVEL,
           "level",
           "the registry is at format level %d, which cannot be lowered to %d"

@@ -14,28 +14,28 @@ import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Idle;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetLastUse;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.AssetUse;
-import dev.assetmanagerd.registry.table.BlobRows;
-import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.DeletedPaths;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.ErasureRows;
 import dev.assetmanagerd.registry.table.ImportRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
-import dev.assetmanagerd.registry.table.KeptKernels;
-import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.ProtectedKernels;
+import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.DeletedPathChecksums;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -59,18 +59,22 @@ final class DeletionHandler {
           List.of(
               command(
                   MarkDeleting.class,
-                  Feature.BASE,
-                  Audit.ids(MarkDeleting::getAssetIdsList)
+                  FormatFeature.BASE,
+                  AuditEventDefinition.ids(MarkDeleting::getAssetIdsList)
                       .onSuccess((command, outcome) -> event(outcome.getDeletionMarked())),
                   DeletionHandler::mark),
-              command(PurgeAssets.class, Feature.BASE, Audit.noIds(), DeletionHandler::purge)),
-          List.of(DeletedPaths.TABLE));
+              command(
+                  PurgeAssets.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.noIds(),
+                  DeletionHandler::purge)),
+          List.of(DeletedPathChecksums.TABLE));
 
   private final Sql sql;
   private final BlobRows blobs;
-  private final KeptBlobs kept;
-  private final QuotaBook quotas;
-  private final Tally tally;
+  private final BlobsKeptForBackups kept;
+  private final QuotaAccounting quotas;
+  private final RegistryCounters counters;
   private final UndeleteHandler undeletes;
   private final ChangeCapture changes;
 
@@ -79,9 +83,9 @@ final class DeletionHandler {
     this.undeletes = new UndeleteHandler(context);
     this.changes = context.changes();
     this.blobs = new BlobRows(sql);
-    this.kept = new KeptBlobs(sql);
-    this.quotas = new QuotaBook(sql);
-    this.tally = context.tally();
+    this.kept = new BlobsKeptForBackups(sql);
+    this.quotas = new QuotaAccounting(sql);
+    this.counters = context.counters();
   }
 
   /**
@@ -92,16 +96,16 @@ final class DeletionHandler {
    * reserved it. If that upload fails, the sweep finds the blob. For an asset at an HTTP address,
    * only the record is deleted.
    */
-  Outcome mark(MarkDeleting command, EntryTime time) {
+  Outcome mark(MarkDeleting command, EntryContext time) {
     if (command.getUndeleteMillis() < 0) {
-      return Outcomes.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
+      return Rejections.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
     }
     if (command.getMinIdleSeconds() < 0) {
-      return Outcomes.invalid("min_idle_seconds", command.getMinIdleSeconds() + " is negative");
+      return Rejections.invalid("min_idle_seconds", command.getMinIdleSeconds() + " is negative");
     }
     DeletionMarked.Builder marked =
         DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
-    Set<String> kernels = command.getKeepKernels() ? KeptKernels.ids(sql) : Set.of();
+    Set<String> kernels = command.getKeepKernels() ? ProtectedKernels.ids(sql) : Set.of();
     for (String id : command.getAssetIdsList()) {
       if (kernels.contains(id)) {
         marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
@@ -119,7 +123,7 @@ final class DeletionHandler {
    * Removes marked assets and their labels. A condemned blob counts as deleted once its last asset
    * is purged.
    */
-  Outcome purge(PurgeAssets command, EntryTime time) {
+  Outcome purge(PurgeAssets command, EntryContext time) {
     AssetsPurged.Builder purged = AssetsPurged.newBuilder();
     for (String id : command.getAssetIdsList()) {
       Optional<Blob> blob =
@@ -129,7 +133,7 @@ final class DeletionHandler {
               id);
       if (blob.isPresent()) {
         sql.updateOne(PURGE, id);
-        tally.assetRemoved(
+        counters.assetRemoved(
             blob.get().type(), AssetStatus.ASSET_STATUS_DELETING_VALUE, blob.get().sizeBytes());
         blobs.gone(blob.get().backend(), blob.get().location(), time);
         purged.addAssetIds(id);
@@ -139,16 +143,18 @@ final class DeletionHandler {
   }
 
   /** Extends the asset's undelete period to cover that of any deleted set that contains it. */
-  private MarkDeleting sparingDeletedSets(String id, MarkDeleting command, EntryTime time) {
+  private MarkDeleting sparingDeletedSets(String id, MarkDeleting command, EntryContext time) {
     long needed =
-        time.has(Feature.FILES_OF_DELETED_SETS) ? new DeletedRows(sql, time).neededMillis(id) : 0;
+        time.has(FormatFeature.FILES_OF_DELETED_SETS)
+            ? new DeletedAssetRows(sql, time).neededMillis(id)
+            : 0;
     return needed > command.getUndeleteMillis()
         ? command.toBuilder().setUndeleteMillis(needed).clearPurgeDeleted().build()
         : command;
   }
 
   private void mark(
-      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
+      String id, MarkDeleting command, EntryContext time, DeletionMarked.Builder marked) {
     Optional<Asset.Builder> found = AssetRows.find(sql, id);
     if (found.isEmpty()) {
       purgeDeleted(id, command, time, marked);
@@ -172,7 +178,7 @@ final class DeletionHandler {
       marked.addRefused(refusal(id, Why.WHY_IN_SET).setSetId(inSets.get(0)));
       return;
     }
-    SnapshotRows snapshots = new SnapshotRows(sql, time);
+    SaveRows snapshots = new SaveRows(sql, time);
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
         ? snapshots.keeper(id).isPresent()
         : snapshots.isHead(id)) {
@@ -190,24 +196,24 @@ final class DeletionHandler {
     }
     purgeDeleted(id, command, time, marked);
     endLeases(asset);
-    tally.leasesReleased(holding);
-    tally.leasesExpired(asset.getReferenceCount() - holding);
+    counters.leasesReleased(holding);
+    counters.leasesExpired(asset.getReferenceCount() - holding);
     sql.updateOne(MARK, id);
-    tally.assetMoved(
+    counters.assetMoved(
         asset.getTypeValue(),
         asset.getStatusValue(),
         AssetStatus.ASSET_STATUS_DELETING_VALUE,
         asset.getSizeBytes());
     quotas.gone(asset, time);
-    new DeletedPaths(sql, time.formatLevel()).add(asset);
+    new DeletedPathChecksums(sql, time.formatLevel()).add(asset);
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
-        && time.has(Feature.REPEATED_IMPORTS)) {
+        && time.has(FormatFeature.REPEATED_IMPORTS)) {
       // It may have been idle only because the hosts were still using the old daemon.
       new ImportRows(sql).forgetAsset(id);
     }
     boolean freed =
         command.getUndeleteMillis() > 0
-            ? setAside(asset.build(), command, time) && marked.getKept()
+            ? keepForUndelete(asset.build(), command, time) && marked.getKept()
             : kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
     if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
@@ -226,7 +232,7 @@ final class DeletionHandler {
         markFile(member, command, time, marked);
       } else {
         // The member was in use through its set, so its idle time starts now.
-        AssetUse.note(sql, member.getId(), time);
+        AssetLastUse.record(sql, member.getId(), time);
       }
     }
   }
@@ -236,7 +242,7 @@ final class DeletionHandler {
    * refused.
    */
   private void markFile(
-      Asset file, MarkDeleting ofSet, EntryTime time, DeletionMarked.Builder marked) {
+      Asset file, MarkDeleting ofSet, EntryContext time, DeletionMarked.Builder marked) {
     int refused = marked.getRefusedCount();
     mark(
         file.getId(),
@@ -253,7 +259,7 @@ final class DeletionHandler {
   }
 
   private void purgeDeleted(
-      String id, MarkDeleting command, EntryTime time, DeletionMarked.Builder marked) {
+      String id, MarkDeleting command, EntryContext time, DeletionMarked.Builder marked) {
     if (command.getPurgeDeleted() && undeletes.purgeAllOf(id, time)) {
       marked.setPurged(true);
     }
@@ -263,11 +269,11 @@ final class DeletionHandler {
    * Purges a marked asset at once, but keeps its metadata for undeleting. Returns whether its blob
    * will be deleted when the undelete period ends.
    */
-  private boolean setAside(Asset asset, MarkDeleting command, EntryTime time) {
+  private boolean keepForUndelete(Asset asset, MarkDeleting command, EntryContext time) {
     undeletes.keep(asset, command, time);
     changes.purging(asset.getId());
     sql.updateOne(PURGE, asset.getId());
-    tally.assetRemoved(
+    counters.assetRemoved(
         asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
     return kept.goesWithDeleted(asset.getBackendValue(), asset.getLocation(), time);
   }
@@ -276,7 +282,7 @@ final class DeletionHandler {
    * Finds a channel that protects the asset. Former targets are protected only from garbage
    * collection, so that an operator can delete a broken image.
    */
-  private Optional<String> channelOf(String id, MarkDeleting command, EntryTime time) {
+  private Optional<String> channelOf(String id, MarkDeleting command, EntryContext time) {
     return new ChannelRows(sql, time.formatLevel())
         .holders(id).stream()
             .filter(
@@ -287,7 +293,7 @@ final class DeletionHandler {
             .findFirst();
   }
 
-  private int holding(Asset.Builder asset, EntryTime time) {
+  private int holding(Asset.Builder asset, EntryContext time) {
     if (asset.getReferenceCount() == 0) {
       return 0;
     }
@@ -295,17 +301,17 @@ final class DeletionHandler {
     return Math.toIntExact(asset.getReferenceCount() - expired);
   }
 
-  private boolean tooYoung(Asset.Builder asset, MarkDeleting command, EntryTime time) {
+  private boolean tooYoung(Asset.Builder asset, MarkDeleting command, EntryContext time) {
     if (command.getMinIdleSeconds() == 0) {
       return false;
     }
-    Idle idle = Idle.at(time.wallSeconds(), command.getMinIdleSeconds());
-    if (!time.has(Feature.ASSET_USE)) {
+    IdleThreshold idle = IdleThreshold.at(time.wallSeconds(), command.getMinIdleSeconds());
+    if (!time.has(FormatFeature.ASSET_USE)) {
       return asset.getLastAccessedAt() >= idle.lastAccessedBefore();
     }
     // A lease that has expired counts as use until a command ends it.
     return asset.getReferenceCount() > 0
-        || !AssetUse.isIdle(sql, asset.getId(), idle, time.clockMillis());
+        || !AssetLastUse.isIdle(sql, asset.getId(), idle, time.clockMillis());
   }
 
   private void endLeases(Asset.Builder asset) {
@@ -329,10 +335,11 @@ final class DeletionHandler {
    */
   private static AuditedChange.@Nullable Builder event(DeletionMarked outcome) {
     if (outcome.getMarkedCount() > 0 || outcome.getRefusedCount() == 0) {
-      return Audit.eventIfAny(outcome.getMarkedList().stream().map(Asset::getId).toList());
+      return AuditEventDefinition.eventIfAny(
+          outcome.getMarkedList().stream().map(Asset::getId).toList());
     }
     AuditedChange.Builder event =
-        Audit.event(
+        AuditEventDefinition.event(
             outcome.getRefusedList().stream().map(refused -> refused.getAssetId()).toList());
     return outcome.getPurged()
         ? event

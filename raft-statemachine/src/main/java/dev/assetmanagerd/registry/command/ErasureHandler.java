@@ -12,18 +12,18 @@ import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.audit.Audit;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.BlobRows;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.ErasureRows;
-import dev.assetmanagerd.registry.table.StoreRows;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
 import java.util.Set;
@@ -36,11 +36,14 @@ final class ErasureHandler {
           ErasureHandler::new,
           List.of(
               command(
-                  EraseVm.class, Feature.VMS, Audit.id(EraseVm::getName), ErasureHandler::erase),
+                  EraseVm.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.id(EraseVm::getName),
+                  ErasureHandler::erase),
               command(
                   RecoverErasure.class,
-                  Feature.LASTING_ERASURE,
-                  Audit.never(),
+                  FormatFeature.LASTING_ERASURE,
+                  AuditEventDefinition.never(),
                   ErasureHandler::recover)),
           List.of(ErasureRows.FORMER_BLOBS, ErasureRows.TABLE));
 
@@ -61,17 +64,17 @@ final class ErasureHandler {
     this.blobs = new BlobRows(sql);
   }
 
-  private Outcome erase(EraseVm command, EntryTime time) {
+  private Outcome erase(EraseVm command, EntryContext time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     if (command.getBackendValue() <= 0) {
-      return Outcomes.invalid("backend", "the blobs have no storage backend");
+      return Rejections.invalid("backend", "the blobs have no storage backend");
     }
     if (vms.find(name).isEmpty()) {
       return VmHandler.unknown(name);
     }
     if (new StoreRows(sql, time).state().hasRunning()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_STORE_MOVE,
           "erase",
           "the store is being moved, and would keep copies; finish or abort the move");
@@ -89,16 +92,17 @@ final class ErasureHandler {
       vms.delete(name);
     }
     if (!outcome.hasRejection()) {
-      vms.notes().changed(name); // so that the store gets a list of blobs for each erasure
+      vms.recoveryRecords()
+          .changed(name); // so that the store gets a list of blobs for each erasure
       new ErasureRows(sql, time)
           .add(eraseBlobs(vms, name, command.getBackendValue(), time), time.wallSeconds());
     }
     return outcome;
   }
 
-  private Erasure.Builder eraseBlobs(VmRows vms, String name, int backend, EntryTime time) {
+  private Erasure.Builder eraseBlobs(VmRows vms, String name, int backend, EntryContext time) {
     ErasureRows rows = new ErasureRows(sql, time);
-    DeletedRows deleted = new DeletedRows(sql, time);
+    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
     // Files from before this time belong to the VM's template. Saves count too, because those of an
@@ -107,7 +111,7 @@ final class ErasureHandler {
         saves.stream()
             .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
             .reduce(vm.getCreatedAt(), Math::min);
-    boolean lasting = time.has(Feature.LASTING_ERASURE);
+    boolean lasting = time.has(FormatFeature.LASTING_ERASURE);
     if (lasting) {
       // Erasing again also removes blobs that have reappeared in the store.
       rows.lastOf(name)
@@ -142,7 +146,7 @@ final class ErasureHandler {
     return erasure;
   }
 
-  private static boolean isRecent(String location, EntryTime time) {
+  private static boolean isRecent(String location, EntryContext time) {
     return BlobName.parse(location)
         .filter(BlobName::isUnique)
         .filter(
@@ -151,12 +155,13 @@ final class ErasureHandler {
         .isPresent();
   }
 
-  private Outcome recover(RecoverErasure command, EntryTime time) {
+  private Outcome recover(RecoverErasure command, EntryContext time) {
     Erasure erasure = command.getErasure();
     String name = erasure.getName();
     int backend = command.getBackendValue();
     if (backend <= 0 || name.isEmpty() || erasure.getLocationsList().contains("")) {
-      return Outcomes.invalid("erasure", "needs a name, a storage backend, and no empty location");
+      return Rejections.invalid(
+          "erasure", "needs a name, a storage backend, and no empty location");
     }
     VmRows vms = new VmRows(sql, time);
     ErasureRows rows = new ErasureRows(sql, time);
@@ -200,10 +205,10 @@ final class ErasureHandler {
    * Whether all of the VM's saves predate the erasure. Revisions cannot decide this, because a
    * rolled-back registry erases at a lower revision than an earlier backup has.
    */
-  private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryTime time) {
+  private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryContext time) {
     String name = erasure.getName();
     List<String> saves = vms.snapshots().kept(name);
-    return time.has(Feature.ERASURE_OF_OLDER_SAVES)
+    return time.has(FormatFeature.ERASURE_OF_OLDER_SAVES)
         && !saves.isEmpty()
         && VmRows.uid(name, vms.get(name)).equals(erasure.getUid())
         && saves.stream()
@@ -211,8 +216,8 @@ final class ErasureHandler {
                 id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt() < erasure.getErasedAt());
   }
 
-  private void purgeDeletedSaves(String name, List<String> locations, EntryTime time) {
-    DeletedRows deleted = new DeletedRows(sql, time);
+  private void purgeDeletedSaves(String name, List<String> locations, EntryContext time) {
+    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     for (String location : locations) {
       deleted.at(location).stream()
           .filter(save -> save.record().getSnapshot().getVm().equals(name))
@@ -222,8 +227,8 @@ final class ErasureHandler {
 
   /** Returns false if another set or asset needs the blob. */
   @CanIgnoreReturnValue
-  private boolean eraseUnlessNeeded(int backend, String location, EntryTime time) {
-    DeletedRows deleted = new DeletedRows(sql, time);
+  private boolean eraseUnlessNeeded(int backend, String location, EntryContext time) {
+    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     delete(filesAt(location, 0), time); // files that were kept only by a lease
     deleted.at(location).stream()
         .filter(
@@ -251,7 +256,7 @@ final class ErasureHandler {
   }
 
   /** Deletes the assets, except those that a set or a channel refers to. */
-  private void delete(List<String> ids, EntryTime time) {
+  private void delete(List<String> ids, EntryContext time) {
     var unused =
         deletions.mark(
             MarkDeleting.newBuilder()

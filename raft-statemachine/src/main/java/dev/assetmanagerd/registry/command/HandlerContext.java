@@ -1,10 +1,10 @@
 package dev.assetmanagerd.registry.command;
 
 import dev.assetmanagerd.registry.audit.AuditTrail;
-import dev.assetmanagerd.registry.model.EntryTime;
+import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.ChangeCapture;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import java.util.function.ObjIntConsumer;
 
 /**
@@ -14,7 +14,7 @@ import java.util.function.ObjIntConsumer;
  */
 public record HandlerContext(
     Sql sql,
-    Tally tally,
+    RegistryCounters counters,
     ChangeCapture changes,
     AuditTrail audit,
-    ObjIntConsumer<EntryTime> raiseLevel) {}
+    ObjIntConsumer<EntryContext> raiseLevel) {}

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -13,13 +13,13 @@ import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Imported;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.ImportRows;
-import dev.assetmanagerd.registry.table.LeaseBook;
-import dev.assetmanagerd.registry.table.LeaseHosts;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
+import dev.assetmanagerd.registry.table.lease.LeaseWriter;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -37,10 +37,10 @@ final class ImportHandler {
    * garbage collection deletes rows, because the old database may be imported again at any time.
    * Kind 1 is an asset, kind 2 a lease.
    */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.IMPORTS,
+              FormatFeature.IMPORTS,
               "imported",
               "SELECT kind, id FROM imported ORDER BY kind, id",
               "IT",
@@ -58,8 +58,8 @@ final class ImportHandler {
           List.of(
               command(
                   ImportAssets.class,
-                  Feature.IMPORTS,
-                  Audit.<ImportAssets>noIds()
+                  FormatFeature.IMPORTS,
+                  AuditEventDefinition.<ImportAssets>noIds()
                       .onSuccess(
                           (command, outcome) ->
                               event(
@@ -68,8 +68,8 @@ final class ImportHandler {
                   ImportHandler::importAssets),
               command(
                   ImportLeases.class,
-                  Feature.IMPORTS,
-                  Audit.<ImportLeases>noIds()
+                  FormatFeature.IMPORTS,
+                  AuditEventDefinition.<ImportLeases>noIds()
                       .onSuccess(
                           (command, outcome) ->
                               event(
@@ -81,18 +81,18 @@ final class ImportHandler {
   private final ImportRules rules;
   private final ImportRows imports;
   private final AssetHandler assets;
-  private final LeaseBook leases;
-  private final LeaseHosts hosts;
+  private final LeaseWriter leases;
+  private final LeaseHostRows hosts;
 
   ImportHandler(HandlerContext context) {
     this.rules = new ImportRules(context.sql());
     this.imports = new ImportRows(context.sql());
-    this.hosts = new LeaseHosts(context.sql());
+    this.hosts = new LeaseHostRows(context.sql());
     this.assets = new AssetHandler(context);
-    this.leases = new LeaseBook(context.sql(), context.tally());
+    this.leases = new LeaseWriter(context.sql(), context.counters());
   }
 
-  Outcome importAssets(ImportAssets command, EntryTime time) {
+  Outcome importAssets(ImportAssets command, EntryContext time) {
     Imported.Builder imported = Imported.newBuilder();
     for (ImportAssets.Item item : command.getItemsList()) {
       if (!item.hasAsset()) {
@@ -111,7 +111,7 @@ final class ImportHandler {
   }
 
   /** The asset with missing times filled in, and a status that the cluster supports. */
-  private static Asset stamped(Asset asset, boolean inUse, EntryTime time) {
+  private static Asset stamped(Asset asset, boolean inUse, EntryContext time) {
     Asset.Builder stamped = asset.toBuilder().setReferenceCount(0);
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
       stamped.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE);
@@ -126,7 +126,7 @@ final class ImportHandler {
   }
 
   /** Importing a lease does not count as use, because the lease is old. */
-  Outcome importLeases(ImportLeases command, EntryTime time) {
+  Outcome importLeases(ImportLeases command, EntryContext time) {
     Imported.Builder imported = Imported.newBuilder();
     for (ImportLeases.Item item : command.getItemsList()) {
       if (!item.hasLease()) {
@@ -154,7 +154,7 @@ final class ImportHandler {
 
   private static AuditedChange.@Nullable Builder event(
       Imported outcome, IntFunction<String> idOfItem) {
-    return Audit.eventIfAny(
+    return AuditEventDefinition.eventIfAny(
         IntStream.range(0, outcome.getResultsCount())
             .filter(i -> outcome.getResults(i).getVerdict() == Verdict.VERDICT_IMPORTED)
             .mapToObj(idOfItem)

@@ -8,15 +8,15 @@ import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
 import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.BlobRows;
 import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.LeaseBook;
-import dev.assetmanagerd.registry.table.LeaseRow;
-import dev.assetmanagerd.registry.table.Tally;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.lease.LeaseRow;
+import dev.assetmanagerd.registry.table.lease.LeaseWriter;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -33,19 +33,19 @@ final class ImportRules {
 
   private final Sql sql;
   private final BlobRows blobs;
-  private final LeaseBook leases;
+  private final LeaseWriter leases;
   private final ImportRows imports;
 
   ImportRules(Sql sql) {
     this.sql = sql;
     this.blobs = new BlobRows(sql);
-    this.leases = new LeaseBook(sql, new Tally());
+    this.leases = new LeaseWriter(sql, new RegistryCounters());
     this.imports = new ImportRows(sql);
   }
 
   ImportResult ofAsset(ImportAssets.Item item, long clockMillis, int formatLevel) {
     Asset asset = item.getAsset();
-    Outcome malformed = AssetFields.malformed(asset, Feature.IMPORTS.level());
+    Outcome malformed = AssetFields.malformed(asset, FormatFeature.IMPORTS.level());
     if (malformed != null) {
       return skipped(Reason.REASON_INVALID, malformed.getRejection().getMessage());
     }
@@ -64,7 +64,7 @@ final class ImportRules {
     // A deleted file may have been copied into the store again. In case it was deleted after the
     // node had
     // found it, the node checks it once more after the import.
-    if (Feature.REPEATED_IMPORTS.isIn(formatLevel)
+    if (FormatFeature.REPEATED_IMPORTS.isIn(formatLevel)
         ? blobs.condemned(asset.getBackendValue(), asset.getLocation())
         : blobs.tombstone(asset.getBackendValue(), asset.getLocation(), clockMillis)) {
       return skipped(
@@ -174,8 +174,9 @@ final class ImportRules {
   }
 
   /**
-   * If the command has an idempotency key, all replicas store the message, see {@code Replies}. So
-   * the texts here and in {@link AssetFields#malformed} may only change with the format level.
+   * If the command has an idempotency key, all replicas store the message, see {@code
+   * IdempotentOutcomes}. So the texts here and in {@link AssetFields#malformed} may only change
+   * with the format level.
    */
   private static ImportResult result(Verdict verdict, Reason reason, String message) {
     return ImportResult.newBuilder()

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.label.v1.Edit;
@@ -9,20 +9,20 @@ import dev.assetmanagerd.log.v1.ChangeLabels;
 import dev.assetmanagerd.log.v1.LabelsChanged;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.Listing;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.QuotaBook.Relabelled;
-import dev.assetmanagerd.registry.table.SearchIndex;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting.Relabelled;
+import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.search.SearchIndex;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,10 +36,10 @@ import org.jspecify.annotations.Nullable;
 public final class LabelHandler {
 
   /** An asset without a row has revision 0. */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.LABEL_CHANGES,
+              FormatFeature.LABEL_CHANGES,
               "label_revisions",
               "SELECT asset_id, revision FROM label_revisions ORDER BY asset_id",
               "TI",
@@ -56,19 +56,19 @@ public final class LabelHandler {
           List.of(
               command(
                   ChangeLabels.class,
-                  Feature.LABEL_CHANGES,
-                  Audit.ids(
+                  FormatFeature.LABEL_CHANGES,
+                  AuditEventDefinition.ids(
                       command -> command.getEditsList().stream().map(Edit::getAssetId).toList()),
                   LabelHandler::change)),
           TABLES);
 
   private final Sql sql;
-  private final QuotaBook quotas;
+  private final QuotaAccounting quotas;
   private final ChangeCapture changes;
 
   LabelHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.quotas = new QuotaBook(sql);
+    this.quotas = new QuotaAccounting(sql);
     this.changes = context.changes();
   }
 
@@ -79,17 +79,17 @@ public final class LabelHandler {
     return after.putAllLabels(edit.getSetMap()).build();
   }
 
-  Outcome change(ChangeLabels command, EntryTime time) {
+  Outcome change(ChangeLabels command, EntryContext time) {
     List<Edit> edits = command.getEditsList();
     if (edits.isEmpty() || edits.stream().map(Edit::getAssetId).distinct().count() < edits.size()) {
-      return Outcomes.invalid("edits", "must name at least one asset, and none twice");
+      return Rejections.invalid("edits", "must name at least one asset, and none twice");
     }
     List<Relabelled> assets = new ArrayList<>();
     for (Edit edit : edits) {
       String field = "edits[" + assets.size() + "].";
       Optional<Asset> before = AssetRows.findUnlessDeleting(sql, edit.getAssetId());
       if (before.isEmpty()) {
-        return Outcomes.assetNotFound(field + "asset_id", edit.getAssetId());
+        return Rejections.assetNotFound(field + "asset_id", edit.getAssetId());
       }
       Relabelled asset = new Relabelled(before.get(), edited(before.get(), edit));
       Outcome refusal = refusal(field, edit, asset, time);
@@ -122,7 +122,8 @@ public final class LabelHandler {
    * Extends each set's label edit to the files that belong only to that set, because quotas count
    * those files' bytes. Skips files that have their own edit or would get too many labels.
    */
-  private List<Relabelled> filesOfSets(List<Edit> edits, List<Relabelled> named, EntryTime time) {
+  private List<Relabelled> filesOfSets(
+      List<Edit> edits, List<Relabelled> named, EntryContext time) {
     SetRows sets = new SetRows(sql, time.formatLevel());
     Set<String> ids = edits.stream().map(Edit::getAssetId).collect(Collectors.toSet());
     List<Relabelled> files = new ArrayList<>();
@@ -131,7 +132,7 @@ public final class LabelHandler {
         Asset after = edited(file, edits.get(i));
         if (!ids.contains(file.getId())
             && sets.holders(file.getId(), 2).size() == 1
-            && after.getLabelsCount() <= Listing.LABELS_MAX) {
+            && after.getLabelsCount() <= AssetListing.LABELS_MAX) {
           files.add(new Relabelled(file, after));
         }
       }
@@ -139,13 +140,13 @@ public final class LabelHandler {
     return files;
   }
 
-  private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset, EntryTime time) {
+  private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset, EntryContext time) {
     if (edit.containsSet("")) {
-      return Outcomes.invalid(field + "set", "a label has an empty key");
+      return Rejections.invalid(field + "set", "a label has an empty key");
     }
     long revision = LabelRows.revision(sql, edit.getAssetId(), time.formatLevel());
     if (edit.hasExpectedRevision() && edit.getExpectedRevision() != revision) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_CHANGED,
           field + "expected_revision",
           "is %d, but the labels of \"%s\" have revision %d"
@@ -153,18 +154,18 @@ public final class LabelHandler {
     }
     for (Map.Entry<String, String> label : new TreeMap<>(edit.getExpectedLabelsMap()).entrySet()) {
       if (!asset.before().getLabelsMap().entrySet().contains(label)) {
-        return Outcomes.rejected(
+        return Rejections.rejected(
             Rule.RULE_CHANGED,
             field + "expected_labels",
             "the asset \"%s\" does not have the label %s=%s"
                 .formatted(edit.getAssetId(), label.getKey(), label.getValue()));
       }
     }
-    return asset.after().getLabelsCount() <= Listing.LABELS_MAX
+    return asset.after().getLabelsCount() <= AssetListing.LABELS_MAX
         ? null
-        : Outcomes.invalid(
+        : Rejections.invalid(
             field + "set",
             "the asset would have %d labels; at most %d are allowed"
-                .formatted(asset.after().getLabelsCount(), Listing.LABELS_MAX));
+                .formatted(asset.after().getLabelsCount(), AssetListing.LABELS_MAX));
   }
 }

@@ -13,19 +13,19 @@ import dev.assetmanagerd.log.v1.LeasesRenewed;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RenewLeases;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.AssetStates;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.AssetStatusMessages;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.ChangeCapture;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.LeaseBook;
-import dev.assetmanagerd.registry.table.LeaseBook.Life;
-import dev.assetmanagerd.registry.table.LeaseHosts;
-import dev.assetmanagerd.registry.table.LeaseRow;
-import dev.assetmanagerd.registry.table.SessionRow;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
+import dev.assetmanagerd.registry.table.lease.LeaseRow;
+import dev.assetmanagerd.registry.table.lease.LeaseWriter;
+import dev.assetmanagerd.registry.table.lease.LeaseWriter.Life;
+import dev.assetmanagerd.registry.table.lease.SessionRow;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -53,30 +53,36 @@ final class LeaseHandler {
           List.of(
               command(
                   AcquireAsset.class,
-                  Feature.BASE,
-                  Audit.id(AcquireAsset::getAssetId).onSuccess(LeaseHandler::eventOfOne),
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(AcquireAsset::getAssetId)
+                      .onSuccess(LeaseHandler::eventOfOne),
                   LeaseHandler::acquireOne),
               command(
                   AcquireLeases.class,
-                  Feature.BASE,
-                  Audit.ids(AcquireLeases::getAssetIdsList).onSuccess(LeaseHandler::event),
+                  FormatFeature.BASE,
+                  AuditEventDefinition.ids(AcquireLeases::getAssetIdsList)
+                      .onSuccess(LeaseHandler::event),
                   LeaseHandler::acquire),
-              command(RenewLeases.class, Feature.BASE, Audit.never(), LeaseHandler::renew)),
-          LeaseHosts.TABLES);
+              command(
+                  RenewLeases.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.never(),
+                  LeaseHandler::renew)),
+          LeaseHostRows.TABLES);
 
   private final Sql sql;
-  private final LeaseBook book;
+  private final LeaseWriter book;
   private final ChangeCapture changes;
 
   LeaseHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.book = new LeaseBook(context.sql(), context.tally());
+    this.book = new LeaseWriter(context.sql(), context.counters());
     this.changes = context.changes();
   }
 
-  Outcome acquireOne(AcquireAsset command, EntryTime time) {
+  Outcome acquireOne(AcquireAsset command, EntryContext time) {
     if (command.getLeaseId().isEmpty()) {
-      return Outcomes.invalid("lease_id", "the lease has no id");
+      return Rejections.invalid("lease_id", "the lease has no id");
     }
     Outcome refused = refusal(command.getTtlSeconds(), command.getSessionId(), 1, time);
     if (refused != null) {
@@ -92,7 +98,7 @@ final class LeaseHandler {
       return refused;
     }
     if (exists(command.getLeaseId())) {
-      return Outcomes.invalid("lease_id", "the lease \"" + command.getLeaseId() + "\" exists");
+      return Rejections.invalid("lease_id", "the lease \"" + command.getLeaseId() + "\" exists");
     }
     Asset.Builder asset = found.orElseThrow();
     Life life = life(command.getTtlSeconds(), command.getSessionId());
@@ -103,7 +109,7 @@ final class LeaseHandler {
   }
 
   /** Grants a lease on each asset, or on none if any is rejected. */
-  Outcome acquire(AcquireLeases command, EntryTime time) {
+  Outcome acquire(AcquireLeases command, EntryContext time) {
     Outcome refused = malformed(command);
     if (refused == null) {
       int count = command.getAssetIdsCount();
@@ -125,20 +131,20 @@ final class LeaseHandler {
         return refused;
       }
       if (!named.add(id)) {
-        return Outcomes.invalid(
+        return Rejections.invalid(
             field, "the asset \"" + id + "\" is named twice, through a channel");
       }
       assets.add(found.orElseThrow());
     }
     for (String leaseId : command.getLeaseIdsList()) {
       if (exists(leaseId)) {
-        return Outcomes.invalid("lease_ids", "the lease \"" + leaseId + "\" exists");
+        return Rejections.invalid("lease_ids", "the lease \"" + leaseId + "\" exists");
       }
     }
     Life life = life(command.getTtlSeconds(), command.getSessionId());
     LeasesGranted.Builder granted =
         LeasesGranted.newBuilder().addAllLeaseIds(command.getLeaseIdsList());
-    if (time.has(Feature.SIZE_LIMITS) && labelChars(assets) > LABEL_CHARS_MAX) {
+    if (time.has(FormatFeature.SIZE_LIMITS) && labelChars(assets) > LABEL_CHARS_MAX) {
       assets.forEach(Asset.Builder::clearLabels);
     }
     for (int i = 0; i < assets.size(); i++) {
@@ -168,7 +174,7 @@ final class LeaseHandler {
    * Renews each lease independently. Expired leases are reported as not found. Leases of a session
    * are left unchanged, and so are permanent leases unless the command gives a TTL.
    */
-  Outcome renew(RenewLeases command, EntryTime time) {
+  Outcome renew(RenewLeases command, EntryContext time) {
     Outcome refused = refusal(command.getTtlSeconds(), "", 0, time);
     if (refused != null) {
       return refused;
@@ -186,7 +192,7 @@ final class LeaseHandler {
     return Outcome.newBuilder().setLeasesRenewed(renewed).build();
   }
 
-  private LeaseRow renew(LeaseRow lease, long newTtlMillis, EntryTime time) {
+  private LeaseRow renew(LeaseRow lease, long newTtlMillis, EntryContext time) {
     long ttlMillis = newTtlMillis == 0 ? lease.ttlMillis() : newTtlMillis;
     if (lease.sessionId() != null || ttlMillis == 0) {
       return lease;
@@ -208,15 +214,15 @@ final class LeaseHandler {
   private static @Nullable Outcome malformed(AcquireLeases command) {
     int count = command.getAssetIdsCount();
     if (count == 0) {
-      return Outcomes.invalid("asset_ids", "no asset is named");
+      return Rejections.invalid("asset_ids", "no asset is named");
     }
     if (new HashSet<>(command.getAssetIdsList()).size() != count) {
-      return Outcomes.invalid("asset_ids", "an asset is named more than once");
+      return Rejections.invalid("asset_ids", "an asset is named more than once");
     }
     if (command.getLeaseIdsCount() != count
         || new HashSet<>(command.getLeaseIdsList()).size() != count
         || command.getLeaseIdsList().contains("")) {
-      return Outcomes.invalid("lease_ids", "not one id for each of " + count + " leases");
+      return Rejections.invalid("lease_ids", "not one id for each of " + count + " leases");
     }
     return null;
   }
@@ -224,18 +230,18 @@ final class LeaseHandler {
   /**
    * Returns a rejection if the TTL or session is invalid for {@code count} new leases; else null.
    */
-  @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryTime time) {
+  @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryContext time) {
     if (ttlSeconds < 0) {
-      return Outcomes.invalid("ttl_seconds", ttlSeconds + " is negative");
+      return Rejections.invalid("ttl_seconds", ttlSeconds + " is negative");
     }
     if (ttlSeconds > (Long.MAX_VALUE - time.clockMillis()) / 1000) {
-      return Outcomes.invalid("ttl_seconds", ttlSeconds + " is too large");
+      return Rejections.invalid("ttl_seconds", ttlSeconds + " is too large");
     }
     if (sessionId.isEmpty()) {
       return null;
     }
     if (ttlSeconds != 0) {
-      return Outcomes.invalid("ttl_seconds", "must be 0 for a lease of a session");
+      return Rejections.invalid("ttl_seconds", "must be 0 for a lease of a session");
     }
     Optional<SessionRow> session = SessionRow.findLive(sql, sessionId, time.clockMillis());
     return session.isEmpty()
@@ -246,8 +252,10 @@ final class LeaseHandler {
   private static @Nullable Outcome unavailable(Asset.Builder asset, String field) {
     AssetStatus status = asset.getStatus();
     if (status != AssetStatus.ASSET_STATUS_AVAILABLE) {
-      return Outcomes.rejected(
-          Rule.RULE_ASSET_NOT_AVAILABLE, field, AssetStates.notAvailable(asset.getId(), status));
+      return Rejections.rejected(
+          Rule.RULE_ASSET_NOT_AVAILABLE,
+          field,
+          AssetStatusMessages.notAvailable(asset.getId(), status));
     }
     return null;
   }
@@ -273,6 +281,6 @@ final class LeaseHandler {
     List<String> ids = new ArrayList<>(named);
     ids.addAll(leases);
     assets.stream().map(Asset::getId).filter(id -> !named.contains(id)).forEach(ids::add);
-    return Audit.eventIfAny(ids);
+    return AuditEventDefinition.eventIfAny(ids);
   }
 }

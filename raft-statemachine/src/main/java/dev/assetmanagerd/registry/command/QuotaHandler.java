@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.log.v1.DeleteQuota;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -14,16 +14,16 @@ import dev.assetmanagerd.log.v1.ReleaseQuota;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.Subject;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.AssetSize;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.AssetSizeLimit;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.QuotaRow;
-import dev.assetmanagerd.registry.table.QuotaRows;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.quota.QuotaRow;
+import dev.assetmanagerd.registry.table.quota.QuotaRows;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -71,10 +71,10 @@ public final class QuotaHandler {
    * <p>Assets of imports and automatic builds have no owner. Neither have assets from before level
    * 3.
    */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.QUOTAS,
+              FormatFeature.QUOTAS,
               "quotas",
               "SELECT kind, name, value, max_bytes, max_assets, used_bytes, used_assets FROM quotas"
                   + " ORDER BY kind, name, value",
@@ -92,7 +92,7 @@ public final class QuotaHandler {
               ) STRICT, WITHOUT ROWID
               """),
           table(
-              Feature.QUOTAS,
+              FormatFeature.QUOTAS,
               "quota_reservations",
               "SELECT kind, name, value, id, bytes, expires_at FROM quota_reservations"
                   + " ORDER BY kind, name, value, id",
@@ -112,7 +112,7 @@ public final class QuotaHandler {
               "CREATE INDEX quota_reservations_by_id ON quota_reservations (id)",
               "CREATE INDEX quota_reservations_by_expiry ON quota_reservations (expires_at, id)"),
           table(
-              Feature.QUOTAS,
+              FormatFeature.QUOTAS,
               "asset_owners",
               "SELECT asset_id, owner FROM asset_owners ORDER BY asset_id",
               "TT",
@@ -130,44 +130,48 @@ public final class QuotaHandler {
           List.of(
               command(
                   SetQuota.class,
-                  Feature.QUOTAS,
-                  Audit.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
+                  FormatFeature.QUOTAS,
+                  AuditEventDefinition.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
                   QuotaHandler::set),
               command(
                   DeleteQuota.class,
-                  Feature.QUOTAS,
-                  Audit.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
+                  FormatFeature.QUOTAS,
+                  AuditEventDefinition.id(command -> QuotaRow.Key.of(command.getSubject()).id()),
                   QuotaHandler::delete),
               // Only rejected reservations are audited.
               command(
                   ReserveQuota.class,
-                  Feature.QUOTAS,
-                  Audit.<ReserveQuota>noIds().onSuccess((command, outcome) -> null),
+                  FormatFeature.QUOTAS,
+                  AuditEventDefinition.<ReserveQuota>noIds().onSuccess((command, outcome) -> null),
                   QuotaHandler::reserve),
-              command(ReleaseQuota.class, Feature.QUOTAS, Audit.never(), QuotaHandler::release)),
+              command(
+                  ReleaseQuota.class,
+                  FormatFeature.QUOTAS,
+                  AuditEventDefinition.never(),
+                  QuotaHandler::release)),
           TABLES);
 
   private final Sql sql;
   private final QuotaRows rows;
-  private final QuotaBook book;
+  private final QuotaAccounting book;
 
   QuotaHandler(HandlerContext context) {
     this.sql = context.sql();
     this.rows = new QuotaRows(sql);
-    this.book = new QuotaBook(sql);
+    this.book = new QuotaAccounting(sql);
   }
 
   /** Existing assets are counted once, when the quota is created. */
-  Outcome set(SetQuota command, EntryTime time) {
+  Outcome set(SetQuota command, EntryContext time) {
     Outcome malformed = malformed(command.getSubject());
     if (malformed != null) {
       return malformed;
     }
     if (command.getMaxBytes() < 0) {
-      return Outcomes.invalid("max_bytes", command.getMaxBytes() + " is negative");
+      return Rejections.invalid("max_bytes", command.getMaxBytes() + " is negative");
     }
     if (command.getMaxAssets() < 0) {
-      return Outcomes.invalid("max_assets", command.getMaxAssets() + " is negative");
+      return Rejections.invalid("max_assets", command.getMaxAssets() + " is negative");
     }
     QuotaRow.Key key = QuotaRow.Key.of(command.getSubject());
     if (rows.find(key).isPresent()) {
@@ -179,7 +183,7 @@ public final class QuotaHandler {
           key.name(),
           key.value());
     } else if (sql.integer(COUNT) >= QUOTAS_MAX) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_TOO_MANY_QUOTAS, "", QUOTAS_MAX + " quotas are set; delete some first");
     } else {
       insert(key, command, time);
@@ -191,7 +195,7 @@ public final class QuotaHandler {
         .build();
   }
 
-  private void insert(QuotaRow.Key key, SetQuota command, EntryTime time) {
+  private void insert(QuotaRow.Key key, SetQuota command, EntryContext time) {
     QuotaRow.Amount used = used(key, time);
     sql.updateOne(
         INSERT,
@@ -204,11 +208,11 @@ public final class QuotaHandler {
         used.assets());
   }
 
-  private QuotaRow.Amount used(QuotaRow.Key key, EntryTime time) {
+  private QuotaRow.Amount used(QuotaRow.Key key, EntryContext time) {
     return switch (key.kind()) {
       case QuotaRow.CALLER ->
           sum(
-              USED_BY_CALLER + (time.has(Feature.HOSTS) ? QuotaRows.OWNED : "o.owner = ?"),
+              USED_BY_CALLER + (time.has(FormatFeature.HOSTS) ? QuotaRows.OWNED : "o.owner = ?"),
               key.name());
       case QuotaRow.CALLERS -> sum(USED_BY_CALLERS, key.name());
       default -> sum(USED_BY_LABEL, key.name(), key.value());
@@ -229,27 +233,27 @@ public final class QuotaHandler {
     QuotaRow.Key key = QuotaRow.Key.of(command.getSubject());
     return sql.update(DELETE, key.kind(), key.name(), key.value()) == 1
         ? DELETED
-        : Outcomes.rejected(Rule.RULE_QUOTA_NOT_FOUND, "subject", "no quota is set for " + key);
+        : Rejections.rejected(Rule.RULE_QUOTA_NOT_FOUND, "subject", "no quota is set for " + key);
   }
 
-  Outcome reserve(ReserveQuota command, EntryTime time) {
+  Outcome reserve(ReserveQuota command, EntryContext time) {
     if (command.getReservationId().isEmpty()) {
-      return Outcomes.invalid("reservation_id", "the reservation has no id");
+      return Rejections.invalid("reservation_id", "the reservation has no id");
     }
     if (command.getClaim().getSizeBytes() < 0) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "claim.size_bytes", command.getClaim().getSizeBytes() + " is negative");
     }
     if (command.getTtlMillis() <= 0) {
-      return Outcomes.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
+      return Rejections.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
     }
     Outcome tooLarge =
-        AssetSize.refusal(
+        AssetSizeLimit.refusal(
             "claim.size_bytes", command.getClaim().getSizeBytes(), time.formatLevel());
     if (tooLarge != null) {
       return tooLarge;
     }
-    QuotaBook.Reservation reservation = book.reserve(command, time);
+    QuotaAccounting.Reservation reservation = book.reserve(command, time);
     Outcome refusal = reservation.refusal();
     return refusal != null
         ? refusal
@@ -258,7 +262,7 @@ public final class QuotaHandler {
             .build();
   }
 
-  Outcome release(ReleaseQuota command, EntryTime time) {
+  Outcome release(ReleaseQuota command, EntryContext time) {
     book.release(command.getReservationId(), time);
     return RELEASED;
   }
@@ -267,13 +271,13 @@ public final class QuotaHandler {
     return switch (subject.getKindCase()) {
       case CALLER ->
           subject.getCaller().isEmpty()
-              ? Outcomes.invalid("subject.caller", "the caller has no name")
+              ? Rejections.invalid("subject.caller", "the caller has no name")
               : null;
       case LABEL ->
           subject.getLabel().getKey().isEmpty()
-              ? Outcomes.invalid("subject.label.key", "the label has no key")
+              ? Rejections.invalid("subject.label.key", "the label has no key")
               : null;
-      case KIND_NOT_SET -> Outcomes.invalid("subject", "the quota has no subject");
+      case KIND_NOT_SET -> Rejections.invalid("subject", "the quota has no subject");
     };
   }
 }

@@ -16,18 +16,18 @@ import dev.assetmanagerd.log.v1.SetStoreOwner;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.Availability;
-import dev.assetmanagerd.registry.table.NoteRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.StoreRows;
-import dev.assetmanagerd.registry.table.Tally;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -43,63 +43,79 @@ final class RecoveryHandler {
       new RegistryFeature<>(
           RecoveryHandler::new,
           List.of(
-              command(SetStoreOwner.class, Feature.VMS, Audit.noIds(), RecoveryHandler::setOwner),
-              command(ConfirmNotes.class, Feature.VMS, Audit.never(), RecoveryHandler::confirm),
-              command(RecoverVm.class, Feature.VMS, Audit.never(), RecoveryHandler::recover)),
-          List.of(NoteRows.OWNER));
+              command(
+                  SetStoreOwner.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.noIds(),
+                  RecoveryHandler::setOwner),
+              command(
+                  ConfirmNotes.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.never(),
+                  RecoveryHandler::confirm),
+              command(
+                  RecoverVm.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.never(),
+                  RecoveryHandler::recover)),
+          List.of(RecoveryRecordRows.OWNER));
 
   private static final Outcome DONE = VmHandler.changed(List.of());
 
   private final Sql sql;
-  private final Tally tally;
+  private final RegistryCounters counters;
   private final UndeleteHandler undeletes;
 
   RecoveryHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.tally = context.tally();
+    this.counters = context.counters();
     this.undeletes = new UndeleteHandler(context);
   }
 
-  private Outcome setOwner(SetStoreOwner command, EntryTime time) {
-    NoteRows notes = new VmRows(sql, time).notes();
+  private Outcome setOwner(SetStoreOwner command, EntryContext time) {
+    RecoveryRecordRows recoveryRecords = new VmRows(sql, time).recoveryRecords();
     int generation = command.getNext().getGeneration();
-    if (generation < 0 || generation > NoteRows.MAX_GENERATION) {
-      return Outcomes.invalid(
-          "generation", generation + " is not from 0 to " + NoteRows.MAX_GENERATION);
+    if (generation < 0 || generation > RecoveryRecordRows.MAX_GENERATION) {
+      return Rejections.invalid(
+          "generation", generation + " is not from 0 to " + RecoveryRecordRows.MAX_GENERATION);
     }
-    if (!notes.owner().orElse(StoreOwner.getDefaultInstance()).equals(command.getExpected())) {
-      return Outcomes.rejected(
+    if (!recoveryRecords
+        .owner()
+        .orElse(StoreOwner.getDefaultInstance())
+        .equals(command.getExpected())) {
+      return Rejections.rejected(
           Rule.RULE_CHANGED,
           "expected",
           "another call has changed the owner of the store meanwhile");
     }
-    notes.setOwner(command.getNext());
+    recoveryRecords.setOwner(command.getNext());
     if (command.getNotesUnknown()) {
-      notes.doubtAll();
+      recoveryRecords.doubtAll();
     }
     return DONE;
   }
 
-  private Outcome confirm(ConfirmNotes command, EntryTime time) {
-    NoteRows notes = new VmRows(sql, time).notes();
+  private Outcome confirm(ConfirmNotes command, EntryContext time) {
+    RecoveryRecordRows recoveryRecords = new VmRows(sql, time).recoveryRecords();
     if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
     }
-    command.getSequencesMap().forEach(notes::confirm);
-    command.getForgottenMap().forEach(notes::forget);
+    command.getSequencesMap().forEach(recoveryRecords::confirm);
+    command.getForgottenMap().forEach(recoveryRecords::forget);
     return DONE;
   }
 
-  private Outcome recover(RecoverVm command, EntryTime time) {
-    if (time.has(Feature.RECONCILIATION)) {
-      return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
+  private Outcome recover(RecoverVm command, EntryContext time) {
+    if (time.has(FormatFeature.RECONCILIATION)) {
+      return Rejections.rejected(
+          Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
     }
     VmRows vms = new VmRows(sql, time);
     VmNote note = command.getNote();
     String name = note.getName();
-    if (vms.notes().owner().filter(StoreOwner::getRecovering).isEmpty()) {
-      return Outcomes.rejected(Rule.RULE_CHANGED, "note", "the cluster is not recovering");
+    if (vms.recoveryRecords().owner().filter(StoreOwner::getRecovering).isEmpty()) {
+      return Rejections.rejected(Rule.RULE_CHANGED, "note", "the cluster is not recovering");
     }
     Outcome malformed = malformed(note, time);
     if (malformed != null) {
@@ -116,16 +132,16 @@ final class RecoveryHandler {
       } else {
         vms.renew(name, vm);
       }
-      vms.notes().recovered(name, note.getSequence());
+      vms.recoveryRecords().recovered(name, note.getSequence());
       if (command.getChanged()) {
-        vms.notes().changed(name);
+        vms.recoveryRecords().changed(name);
       }
     }
     return DONE;
   }
 
   /** Registers the saves of a recovery record, with their files. */
-  void addSaves(VmNote record, EntryTime time) {
+  void addSaves(VmNote record, EntryContext time) {
     Map<String, String> ids = new HashMap<>();
     record
         .getMembersList()
@@ -142,7 +158,7 @@ final class RecoveryHandler {
                   member.setAssetId(
                       Objects.requireNonNull(
                           ids.get(key(member.getAssetId(), member.getChecksum(), time)))));
-      new SnapshotRows(sql, time).recover(add(set.build(), time), save.getSnapshot());
+      new SaveRows(sql, time).recover(add(set.build(), time), save.getSnapshot());
     }
   }
 
@@ -150,11 +166,11 @@ final class RecoveryHandler {
    * Identifies a file by id and checksum, because merged histories may reuse an id for other
    * content.
    */
-  private static String key(String id, String checksum, EntryTime time) {
-    return time.has(Feature.RECONCILIATION) ? id + "@" + checksum : id;
+  private static String key(String id, String checksum, EntryContext time) {
+    return time.has(FormatFeature.RECONCILIATION) ? id + "@" + checksum : id;
   }
 
-  static @Nullable Outcome malformed(VmNote note, EntryTime time) {
+  static @Nullable Outcome malformed(VmNote note, EntryContext time) {
     Set<String> members =
         note.getMembersList().stream()
             .map(member -> key(member.getAsset().getId(), member.getAsset().getChecksum(), time))
@@ -176,7 +192,7 @@ final class RecoveryHandler {
         || note.getSequence() < 1
         || !note.getRecord().hasOptions()
         || !whole) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "note", "needs a name, a sequence, options, and the members of its own saves");
     }
     for (DeletedRecord record : Iterables.concat(note.getSavesList(), note.getMembersList())) {
@@ -195,7 +211,7 @@ final class RecoveryHandler {
    * Registers a recovered asset and returns its id, which gets a suffix if another asset has taken
    * it.
    */
-  private String add(DeletedRecord record, EntryTime time) {
+  private String add(DeletedRecord record, EntryContext time) {
     Asset asset = record.getAsset();
     String id = asset.getId();
     Optional<Asset.Builder> holder = AssetRows.find(sql, id);
@@ -210,7 +226,7 @@ final class RecoveryHandler {
         "DELETE FROM blob_tombstones WHERE location = ? AND backend = ?",
         asset.getLocation(),
         asset.getBackendValue());
-    Availability availability = new Availability(sql, tally, time.formatLevel());
+    AssetAvailability availability = new AssetAvailability(sql, counters, time.formatLevel());
     if (holder.isEmpty()) {
       undeletes.restore(
           record.toBuilder()
@@ -233,7 +249,7 @@ final class RecoveryHandler {
             asset.getLocation(),
             id);
         availability.regain(id);
-      } else if (time.has(Feature.RECONCILIATION)) {
+      } else if (time.has(FormatFeature.RECONCILIATION)) {
         availability.regain(id);
       }
     } else if (holder.get().getLocation().equals(asset.getLocation())) {
@@ -242,12 +258,12 @@ final class RecoveryHandler {
     return id;
   }
 
-  private boolean standsFor(AssetOrBuilder holder, DeletedRecord record, EntryTime time) {
+  private boolean standsFor(AssetOrBuilder holder, DeletedRecord record, EntryContext time) {
     return holder.getChecksum().equals(record.getAsset().getChecksum())
         && holder.getType() == record.getAsset().getType()
         && holder.getStatus() != AssetStatus.ASSET_STATUS_DELETING
         && (!record.hasSnapshot()
-            || new SnapshotRows(sql, time)
+            || new SaveRows(sql, time)
                 .find(holder.getId())
                 .filter(old -> old.getVm().equals(record.getSnapshot().getVm()))
                 .isPresent());

@@ -2,8 +2,8 @@ package dev.assetmanagerd.registry.command;
 
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,11 +14,13 @@ import java.util.function.Function;
  * lists it. See docs/development/adding-a-command.md.
  */
 public record RegistryFeature<H>(
-    Function<HandlerContext, H> handler, List<CommandType<H, ?>> commands, List<Table> tables) {
+    Function<HandlerContext, H> handler,
+    List<CommandType<H, ?>> commands,
+    List<TableDefinition> tables) {
 
   /** A command type bound to its handler instance. */
   public interface Bound {
-    Outcome apply(Command command, EntryTime time);
+    Outcome apply(Command command, EntryContext time);
   }
 
   /** Creates the handler for one registry. Returns its commands by their field numbers. */

@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.toUnmodifiableMap;
 
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.registry.table.BaseSchema;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +17,7 @@ public final class RegistryFeatures {
       List.of(
           AssetHandler.FEATURE,
           LeaseHandler.FEATURE,
-          ReleaseHandler.FEATURE,
+          LeaseReleaseHandler.FEATURE,
           SessionHandler.FEATURE,
           DeletionHandler.FEATURE,
           BlobHandler.FEATURE,
@@ -33,20 +33,20 @@ public final class RegistryFeatures {
           SignatureHandler.FEATURE,
           UndeleteHandler.FEATURE,
           SetHandler.FEATURE,
-          StoreHandler.FEATURE,
+          StoreMoveHandler.FEATURE,
           VmHandler.FEATURE,
-          OwnerHandler.FEATURE,
+          VmOwnerHandler.FEATURE,
           RecoveryHandler.FEATURE,
-          MergeHandler.FEATURE,
+          VmMergeHandler.FEATURE,
           ErasureHandler.FEATURE,
           RevocationHandler.FEATURE);
 
   /** All tables, in the order of the state hash. */
-  public static final List<Table> TABLES =
+  public static final List<TableDefinition> TABLES =
       Stream.concat(
               BaseSchema.HASHED.stream(),
               ALL.stream().flatMap(feature -> feature.tables().stream()))
-          .sorted(Comparator.comparing(Table::since))
+          .sorted(Comparator.comparing(TableDefinition::since))
           .toList();
 
   private static final Map<Integer, CommandType<?, ?>> COMMANDS =

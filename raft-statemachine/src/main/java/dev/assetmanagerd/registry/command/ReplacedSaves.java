@@ -3,11 +3,11 @@ package dev.assetmanagerd.registry.command;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmNote;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -23,11 +23,11 @@ public record ReplacedSaves(ReadContext context) {
 
   /** The VM's record as it is written to the store; empty for an unknown VM. */
   public Optional<VmNote> recordOf(String name) {
-    return new AssetRecords(context).noteOf(name).map(this::addedTo);
+    return new AssetRecoveryMetadata(context).recoveryRecordOf(name).map(this::addedTo);
   }
 
   private VmNote addedTo(VmNote record) {
-    if (!Feature.REPLACED_SAVES.isIn(context.formatLevel()) || record.getSavesCount() == 0) {
+    if (!FormatFeature.REPLACED_SAVES.isIn(context.formatLevel()) || record.getSavesCount() == 0) {
       return record;
     }
     VmNote.Builder replaced = VmNote.newBuilder();
@@ -52,8 +52,7 @@ public record ReplacedSaves(ReadContext context) {
 
   /** Expired saves, and then deleted ones, the newest first. */
   private List<Supplier<DeletedRecord>> candidates(String vm) {
-    SnapshotRows snapshots =
-        new SnapshotRows(context.sql(), context.formatLevel(), context.clockMillis());
+    SaveRows snapshots = new SaveRows(context.sql(), context.formatLevel(), context.clockMillis());
     Set<String> kept = Set.copyOf(snapshots.kept(vm));
     List<Supplier<DeletedRecord>> all = new ArrayList<>();
     snapshots.of(vm).stream()
@@ -76,15 +75,15 @@ public record ReplacedSaves(ReadContext context) {
   private Optional<DeletedRecord> file(SetMember member) {
     return live(member.getAssetId())
         .filter(file -> SetHandler.isMember(file.getAsset().toBuilder(), member))
-        .or(() -> deleted().deletion(member).map(DeletedRows.Deletion::record));
+        .or(() -> deleted().deletion(member).map(DeletedAssetRows.Deletion::record));
   }
 
   private Optional<DeletedRecord> live(String id) {
     return AssetRows.find(context.sql(), id)
-        .map(asset -> new AssetRecords(context).of(asset.build()).build());
+        .map(asset -> new AssetRecoveryMetadata(context).of(asset.build()).build());
   }
 
-  private DeletedRows deleted() {
-    return new DeletedRows(context.sql(), context.formatLevel(), context.clockMillis());
+  private DeletedAssetRows deleted() {
+    return new DeletedAssetRows(context.sql(), context.formatLevel(), context.clockMillis());
   }
 }

@@ -6,15 +6,15 @@ import com.google.common.primitives.Longs;
 import dev.assetmanagerd.log.v1.OperationNoted;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Revoke;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.sql.StoredMessages;
-import dev.assetmanagerd.registry.table.Table;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
@@ -33,12 +33,13 @@ public final class RevocationHandler {
           List.of(
               command(
                   Revoke.class,
-                  Feature.VMS,
-                  Audit.ids((Revoke command) -> command.getRequest().getSubjectsList()),
+                  FormatFeature.VMS,
+                  AuditEventDefinition.ids(
+                      (Revoke command) -> command.getRequest().getSubjectsList()),
                   RevocationHandler::revoke)),
           List.of(
-              Table.table(
-                  Feature.VMS,
+              TableDefinition.table(
+                  FormatFeature.VMS,
                   "revocations",
                   "SELECT id, sequence, record FROM revocations",
                   "IIB",
@@ -51,13 +52,13 @@ public final class RevocationHandler {
   }
 
   public static long sequence(ReadContext context) {
-    return !Feature.VMS.isIn(context.formatLevel())
+    return !FormatFeature.VMS.isIn(context.formatLevel())
         ? 0
         : context.sql().integer("SELECT coalesce(max(sequence), 0) FROM revocations");
   }
 
   public static Revocations all(ReadContext context) {
-    return Feature.VMS.isIn(context.formatLevel())
+    return FormatFeature.VMS.isIn(context.formatLevel())
         ? all(context.sql())
         : Revocations.getDefaultInstance();
   }
@@ -65,11 +66,11 @@ public final class RevocationHandler {
   private static Revocations all(Sql sql) {
     return sql.first(
             "SELECT record FROM revocations",
-            row -> StoredMessages.decoded(Revocations.parser(), row.bytes(1)))
+            row -> ProtobufColumns.decoded(Revocations.parser(), row.bytes(1)))
         .orElse(Revocations.getDefaultInstance());
   }
 
-  private Outcome revoke(Revoke command, EntryTime time) {
+  private Outcome revoke(Revoke command, EntryContext time) {
     Revocations old = all(sql);
     RevokeRequest request = command.getRequest();
     Map<String, Revocation> entries = new TreeMap<>();
@@ -88,22 +89,22 @@ public final class RevocationHandler {
                 .setExpiresAt(request.getExpiresAt())
                 .build());
       } else if (entries.remove(subject) == null) {
-        return Outcomes.invalid("subjects", "\"" + subject + "\" is not revoked");
+        return Rejections.invalid("subjects", "\"" + subject + "\" is not revoked");
       }
     }
     if (entries.size() > MAX_ENTRIES && request.getSubjectsCount() > 0 && !request.getUndo()) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "subjects", "at most " + MAX_ENTRIES + " can be revoked; replace the authority instead");
     }
     long sequence =
         Longs.max(
             old.getSequence() + 1,
             command.getRecovered().getSequence(),
-            new VmRows(sql, time).notes().leastSequence());
+            new VmRows(sql, time).recoveryRecords().leastSequence());
     sql.update(
         "INSERT OR REPLACE INTO revocations VALUES (1, ?, ?)",
         sequence,
-        StoredMessages.encoded(
+        ProtobufColumns.encoded(
             Revocations.newBuilder()
                 .setSequence(sequence)
                 .addAllEntries(entries.values())

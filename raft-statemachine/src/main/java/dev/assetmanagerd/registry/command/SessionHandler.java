@@ -13,14 +13,14 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SessionClosed;
 import dev.assetmanagerd.log.v1.SessionKept;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.LeaseBook;
-import dev.assetmanagerd.registry.table.LeaseRow;
-import dev.assetmanagerd.registry.table.SessionRow;
+import dev.assetmanagerd.registry.table.lease.LeaseRow;
+import dev.assetmanagerd.registry.table.lease.LeaseWriter;
+import dev.assetmanagerd.registry.table.lease.SessionRow;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -49,34 +49,39 @@ public final class SessionHandler {
           List.of(
               command(
                   OpenSession.class,
-                  Feature.BASE,
-                  Audit.id(OpenSession::getSessionId),
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(OpenSession::getSessionId),
                   SessionHandler::open),
-              command(KeepSession.class, Feature.BASE, Audit.never(), SessionHandler::renew),
+              command(
+                  KeepSession.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.never(),
+                  SessionHandler::renew),
               command(
                   AttachLeases.class,
-                  Feature.BASE,
-                  Audit.ids(
+                  FormatFeature.BASE,
+                  AuditEventDefinition.ids(
                           (AttachLeases command) ->
-                              Audit.idAnd(command.getSessionId(), command.getLeaseIdsList()))
+                              AuditEventDefinition.idAnd(
+                                  command.getSessionId(), command.getLeaseIdsList()))
                       .onSuccess(SessionHandler::event),
                   SessionHandler::attach),
               command(
                   CloseSession.class,
-                  Feature.BASE,
-                  Audit.id(CloseSession::getSessionId),
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(CloseSession::getSessionId),
                   SessionHandler::close)),
           List.of());
 
   private final Sql sql;
-  private final LeaseBook book;
+  private final LeaseWriter book;
 
   SessionHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.book = new LeaseBook(context.sql(), context.tally());
+    this.book = new LeaseWriter(context.sql(), context.counters());
   }
 
-  Outcome open(OpenSession command, EntryTime time) {
+  Outcome open(OpenSession command, EntryContext time) {
     Outcome malformed = malformed(command, time);
     if (malformed != null) {
       return malformed;
@@ -86,7 +91,7 @@ public final class SessionHandler {
     if (found.isPresent() && found.get().live(time.clockMillis())) {
       return found.get().host().equals(command.getHost())
           ? keep(found.get(), command.getTtlMillis(), command.getGraceMillis(), time)
-          : Outcomes.rejected(
+          : Rejections.rejected(
               Rule.RULE_SESSION_EXISTS,
               "session_id",
               "the session \"" + id + "\" belongs to \"" + found.get().host() + "\"");
@@ -114,7 +119,7 @@ public final class SessionHandler {
     return kept(session, time);
   }
 
-  Outcome renew(KeepSession command, EntryTime time) {
+  Outcome renew(KeepSession command, EntryContext time) {
     Optional<SessionRow> found =
         SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
     return found.isEmpty()
@@ -122,7 +127,7 @@ public final class SessionHandler {
         : keep(found.get(), found.get().ttlMillis(), found.get().graceMillis(), time);
   }
 
-  private Outcome keep(SessionRow session, long ttlMillis, long graceMillis, EntryTime time) {
+  private Outcome keep(SessionRow session, long ttlMillis, long graceMillis, EntryContext time) {
     long clock = time.clockMillis();
     // Times that were valid when the session was opened may now exceed the clock's maximum.
     long expiresAt = clock + Math.min(ttlMillis + graceMillis, Long.MAX_VALUE - clock);
@@ -140,7 +145,7 @@ public final class SessionHandler {
   }
 
   /** Attaches the existing leases, or none if the session would have too many. */
-  Outcome attach(AttachLeases command, EntryTime time) {
+  Outcome attach(AttachLeases command, EntryContext time) {
     Optional<SessionRow> found =
         SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
     if (found.isEmpty()) {
@@ -168,7 +173,7 @@ public final class SessionHandler {
     return Outcome.newBuilder().setLeasesAttached(attached).build();
   }
 
-  Outcome close(CloseSession command, EntryTime time) {
+  Outcome close(CloseSession command, EntryContext time) {
     String id = command.getSessionId();
     if (SessionRow.find(sql, id).isEmpty()) {
       return notFound(id);
@@ -180,7 +185,7 @@ public final class SessionHandler {
   }
 
   static Outcome notFound(String sessionId) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_SESSION_NOT_FOUND,
         "session_id",
         "no session has the id \"" + sessionId + "\"; it may have expired");
@@ -195,37 +200,37 @@ public final class SessionHandler {
     if (session.leaseCount() + (long) added <= LEASES_MAX) {
       return null;
     }
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_SESSION_FULL,
         "session_id",
         "the session \"%s\" has %d leases; with %d more it would have more than %d"
             .formatted(session.id(), session.leaseCount(), added, LEASES_MAX));
   }
 
-  private static Outcome kept(SessionRow session, EntryTime time) {
+  private static Outcome kept(SessionRow session, EntryContext time) {
     return Outcome.newBuilder()
         .setSessionKept(SessionKept.newBuilder().setSession(session.toMessage(time.clockMillis())))
         .build();
   }
 
-  private static @Nullable Outcome malformed(OpenSession command, EntryTime time) {
+  private static @Nullable Outcome malformed(OpenSession command, EntryContext time) {
     if (command.getSessionId().isEmpty()) {
-      return Outcomes.invalid("session_id", "the session has no id");
+      return Rejections.invalid("session_id", "the session has no id");
     }
     if (command.getHost().isEmpty()) {
-      return Outcomes.invalid("host", "the session has no host");
+      return Rejections.invalid("host", "the session has no host");
     }
     long ttl = command.getTtlMillis();
     if (ttl < 1) {
-      return Outcomes.invalid("ttl_millis", ttl + " is not 1 or more");
+      return Rejections.invalid("ttl_millis", ttl + " is not 1 or more");
     }
     long grace = command.getGraceMillis();
     if (grace < 0) {
-      return Outcomes.invalid("grace_millis", grace + " is negative");
+      return Rejections.invalid("grace_millis", grace + " is negative");
     }
     long left = Long.MAX_VALUE - time.clockMillis();
     if (ttl > left || grace > left - ttl) {
-      return Outcomes.invalid("ttl_millis", ttl + " is too large");
+      return Rejections.invalid("ttl_millis", ttl + " is too large");
     }
     return null;
   }
@@ -233,6 +238,6 @@ public final class SessionHandler {
   private static AuditedChange.@Nullable Builder event(AttachLeases command, Outcome outcome) {
     List<String> ids =
         outcome.getLeasesAttached().getAttachedList().stream().map(Lease::getId).toList();
-    return ids.isEmpty() ? null : Audit.event(command.getSessionId()).addAllIds(ids);
+    return ids.isEmpty() ? null : AuditEventDefinition.event(command.getSessionId()).addAllIds(ids);
   }
 }

@@ -16,22 +16,22 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmExpired;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.BlobRows;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
-import dev.assetmanagerd.registry.table.LeaseHosts;
-import dev.assetmanagerd.registry.table.LeaseRow;
-import dev.assetmanagerd.registry.table.PromisedLeases;
-import dev.assetmanagerd.registry.table.QuotaBook;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
+import dev.assetmanagerd.registry.table.lease.LeaseRow;
+import dev.assetmanagerd.registry.table.lease.PendingSaveLeases;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -48,24 +48,29 @@ final class SetHandler {
           List.of(
               command(
                   RegisterSet.class,
-                  Feature.SETS,
-                  Audit.id((RegisterSet command) -> command.getSet().getAsset().getId())
+                  FormatFeature.SETS,
+                  AuditEventDefinition.id(
+                          (RegisterSet command) -> command.getSet().getAsset().getId())
                       .onSuccess(
                           (command, outcome) -> AssetHandler.event(command.getSet(), outcome)),
                   SetHandler::register),
-              command(PromiseLease.class, Feature.SNAPSHOTS, Audit.never(), SetHandler::promise),
+              command(
+                  PromiseLease.class,
+                  FormatFeature.SNAPSHOTS,
+                  AuditEventDefinition.never(),
+                  SetHandler::promise),
               command(
                   ExpireVm.class,
-                  Feature.SNAPSHOTS,
-                  Audit.id(ExpireVm::getName),
+                  FormatFeature.SNAPSHOTS,
+                  AuditEventDefinition.id(ExpireVm::getName),
                   SetHandler::expire)),
           List.of(
               SetRows.TABLE,
-              DeletedRows.MEMBERS,
-              SnapshotRows.TABLE,
-              SnapshotRows.NOTES,
-              PromisedLeases.TABLE,
-              KeptBlobs.UNLISTED));
+              DeletedAssetRows.MEMBERS,
+              SaveRows.TABLE,
+              SaveRows.NOTES,
+              PendingSaveLeases.TABLE,
+              BlobsKeptForBackups.UNLISTED));
 
   private final Sql sql;
   private final AssetHandler assets;
@@ -79,7 +84,7 @@ final class SetHandler {
     this.blobs = new BlobRows(sql);
   }
 
-  Outcome register(RegisterSet given, EntryTime time) {
+  Outcome register(RegisterSet given, EntryContext time) {
     RegisterSet command = given.getFilesShareLabels() ? withSharedLabels(given) : given;
     String id = command.getSet().getAsset().getId();
     boolean isNew = AssetRows.find(sql, id).isEmpty();
@@ -87,7 +92,7 @@ final class SetHandler {
     if (refusal == null && isNew) {
       refusal = refusal(command, time);
     }
-    KeptBlobs kept = new KeptBlobs(sql);
+    BlobsKeptForBackups kept = new BlobsKeptForBackups(sql);
     List<Asset> unlisted =
         !command.hasSnapshot()
             ? List.of()
@@ -102,9 +107,9 @@ final class SetHandler {
     }
     if (isNew) {
       addMembers(id, command, time);
-      unlisted.forEach(kept::noteUnlisted);
+      unlisted.forEach(kept::recordUnlisted);
       if (command.hasSnapshot()) {
-        new VmHeads(sql, time).add(id, command);
+        new VmHeadUpdater(sql, time).add(id, command);
       }
       if (command.hasHead()) {
         outcome =
@@ -114,7 +119,7 @@ final class SetHandler {
                 outcome.toBuilder().addAllWarnings(command.getHead().getWarningsList()).build());
       }
     }
-    if (time.has(Feature.SET_STATUS)) {
+    if (time.has(FormatFeature.SET_STATUS)) {
       command.getFilesList().forEach(file -> assets.healWith(file, time));
       Outcome.Builder healed = outcome.toBuilder();
       healed
@@ -123,7 +128,7 @@ final class SetHandler {
           .setStatus(AssetRows.find(sql, id).orElseThrow().getStatus());
       outcome = healed.build();
     }
-    PromisedLeases promised = new PromisedLeases(sql, time);
+    PendingSaveLeases promised = new PendingSaveLeases(sql, time);
     command.getFilesList().forEach(file -> blobs.unreserve(file.getReservationId()));
     if (command.hasLease()
         && !promised.hasEnded(command.getLease().getLeaseId())
@@ -131,7 +136,7 @@ final class SetHandler {
             .acquireOne(
                 command.getLease().toBuilder().setAssetId(id).clearSessionId().build(), time)
             .hasLeaseGranted()) {
-      new LeaseHosts(sql).recordImported(command.getLease().getLeaseId(), time);
+      new LeaseHostRows(sql).recordImported(command.getLease().getLeaseId(), time);
       promised.end(command.getLease().getLeaseId());
     }
     return outcome;
@@ -145,22 +150,22 @@ final class SetHandler {
     return labelled.build();
   }
 
-  private Outcome promise(PromiseLease command, EntryTime time) {
-    new PromisedLeases(sql, time).add(command.getLeaseId(), command.getAcquiredBy());
+  private Outcome promise(PromiseLease command, EntryContext time) {
+    new PendingSaveLeases(sql, time).add(command.getLeaseId(), command.getAcquiredBy());
     return Outcome.newBuilder().setLeasePromised(LeasePromised.getDefaultInstance()).build();
   }
 
-  private Outcome expire(ExpireVm command, EntryTime time) {
+  private Outcome expire(ExpireVm command, EntryContext time) {
     if (command.getName().isEmpty()) {
-      return Outcomes.invalid("name", "the VM has no name");
+      return Rejections.invalid("name", "the VM has no name");
     }
-    SnapshotRows snapshots = new SnapshotRows(sql, time);
+    SaveRows snapshots = new SaveRows(sql, time);
     VmRecord vm = snapshots.vms().get(command.getName());
     if (vm.hasOwner()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_STATE, "name", VmRows.busy(command.getName(), vm).orElseThrow());
     }
-    if (time.has(Feature.VMS)) {
+    if (time.has(FormatFeature.VMS)) {
       snapshots.vms().delete(command.getName());
     } else {
       snapshots.expire(command.getName());
@@ -170,7 +175,7 @@ final class SetHandler {
         .build();
   }
 
-  private void addMembers(String id, RegisterSet command, EntryTime time) {
+  private void addMembers(String id, RegisterSet command, EntryContext time) {
     SetRows sets = new SetRows(sql, time.formatLevel());
     command.getMembersList().forEach(member -> sets.add(id, member.getAssetId()));
     for (RegisterAsset file : command.getFilesList()) {
@@ -185,10 +190,10 @@ final class SetHandler {
     }
   }
 
-  private @Nullable Outcome malformed(RegisterSet command, EntryTime time) {
+  private @Nullable Outcome malformed(RegisterSet command, EntryContext time) {
     RegisterAsset set = command.getSet();
     if (set.getAsset().getType() != AssetType.ASSET_TYPE_SET || !set.getUploadId().isEmpty()) {
-      return Outcomes.invalid("set", "it needs the type SET, and no upload");
+      return Rejections.invalid("set", "it needs the type SET, and no upload");
     }
     String leaseId = command.getLease().getLeaseId();
     boolean taken =
@@ -196,14 +201,14 @@ final class SetHandler {
             .filter(lease -> !lease.assetId().equals(set.getAsset().getId()))
             .isPresent();
     if (command.hasLease() && (leaseId.isEmpty() || taken)) {
-      return Outcomes.invalid("lease.lease_id", "the id \"" + leaseId + "\" is empty or taken");
+      return Rejections.invalid("lease.lease_id", "the id \"" + leaseId + "\" is empty or taken");
     }
     Outcome refusal = leases.refusal(command.getLease().getTtlSeconds(), "", 1, time);
     return refusal != null ? refusal : AssetFields.malformed(set.getAsset(), time.formatLevel());
   }
 
-  private @Nullable Outcome refusal(RegisterSet command, EntryTime time) {
-    Outcome ofVm = new VmHeads(sql, time).refusal(command);
+  private @Nullable Outcome refusal(RegisterSet command, EntryContext time) {
+    Outcome ofVm = new VmHeadUpdater(sql, time).refusal(command);
     if (ofVm != null) {
       return ofVm;
     }
@@ -214,7 +219,7 @@ final class SetHandler {
                   isMember(asset, member)
                       && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
           .isEmpty()) {
-        return Outcomes.rejected(
+        return Rejections.rejected(
             Rule.RULE_ASSET_NOT_FOUND,
             "manifest",
             "the member \"" + member.getAssetId() + "\" is deleted, replaced or without its bytes");
@@ -228,7 +233,7 @@ final class SetHandler {
       if (!SetRows.isFile(asset)
           || !ids.add(asset.getId())
           || AssetRows.find(sql, asset.getId()).isPresent()) {
-        return Outcomes.invalid(
+        return Rejections.invalid(
             "files", "\"" + asset.getId() + "\" needs a new id, and the type of a set's file");
       }
       Outcome refusal = AssetFields.malformed(asset, time.formatLevel());
@@ -241,7 +246,7 @@ final class SetHandler {
       }
       owners.put(asset, time.caller());
     }
-    return new QuotaBook(sql).refusal(owners, command, time);
+    return new QuotaAccounting(sql).refusal(owners, command, time);
   }
 
   /**

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -14,14 +14,14 @@ import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.SignatureAdded;
 import dev.assetmanagerd.log.v1.SignaturesRemoved;
 import dev.assetmanagerd.model.AssetLimits;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.ChangeCapture;
-import dev.assetmanagerd.registry.table.Table;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -43,10 +43,10 @@ public final class SignatureHandler {
   private static final Outcome ADDED =
       Outcome.newBuilder().setSignatureAdded(SignatureAdded.getDefaultInstance()).build();
 
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.SIGNATURES,
+              FormatFeature.SIGNATURES,
               "asset_signatures",
               "SELECT asset_id, signature FROM asset_signatures ORDER BY asset_id, number",
               "TB",
@@ -65,14 +65,16 @@ public final class SignatureHandler {
           List.of(
               command(
                   AddSignature.class,
-                  Feature.SIGNATURES,
-                  Audit.id(AddSignature::getAssetId),
+                  FormatFeature.SIGNATURES,
+                  AuditEventDefinition.id(AddSignature::getAssetId),
                   SignatureHandler::addOne),
               command(
                   RemoveSignatures.class,
-                  Feature.SIGNATURE_LISTS,
-                  Audit.ids(
-                      command -> Audit.idAnd(command.getAssetId(), command.getSignatureIdsList())),
+                  FormatFeature.SIGNATURE_LISTS,
+                  AuditEventDefinition.ids(
+                      command ->
+                          AuditEventDefinition.idAnd(
+                              command.getAssetId(), command.getSignatureIdsList())),
                   SignatureHandler::remove)),
           TABLES);
 
@@ -92,10 +94,10 @@ public final class SignatureHandler {
   Outcome addOne(AddSignature command) {
     String id = command.getAssetId();
     if (command.getSignature().isEmpty()) {
-      return Outcomes.invalid("signature", "must not be empty");
+      return Rejections.invalid("signature", "must not be empty");
     }
     if (AssetRows.findUnlessDeleting(sql, id).isEmpty()) {
-      return Outcomes.assetNotFound("asset_id", id);
+      return Rejections.assetNotFound("asset_id", id);
     }
     if (!add(id, command.getSignature())) {
       return tooMany(id);
@@ -105,7 +107,7 @@ public final class SignatureHandler {
   }
 
   private static Outcome tooMany(String assetId) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_TOO_MANY_SIGNATURES,
         "signature",
         "the asset \"%s\" would have more than %d signatures; an operator can remove some with `asset remove-signature`"
@@ -113,9 +115,9 @@ public final class SignatureHandler {
   }
 
   /** Returns a rejection if a registration would give the asset too many signatures; else null. */
-  @Nullable Outcome refusal(RegisterAsset command, EntryTime time) {
+  @Nullable Outcome refusal(RegisterAsset command, EntryContext time) {
     Set<ByteString> all = carriedBy(command);
-    if (all.isEmpty() || !time.has(Feature.SIGNATURE_LISTS)) {
+    if (all.isEmpty() || !time.has(FormatFeature.SIGNATURE_LISTS)) {
       return null;
     }
     all.addAll(of(sql, command.getAsset().getId()));
@@ -144,16 +146,16 @@ public final class SignatureHandler {
   Outcome remove(RemoveSignatures command) {
     String assetId = command.getAssetId();
     if (command.getSignatureIdsCount() == 0) {
-      return Outcomes.invalid("signature_ids", "must not be empty");
+      return Rejections.invalid("signature_ids", "must not be empty");
     }
     if (AssetRows.findUnlessDeleting(sql, assetId).isEmpty()) {
-      return Outcomes.assetNotFound("asset_id", assetId);
+      return Rejections.assetNotFound("asset_id", assetId);
     }
     List<ByteString> present = of(sql, assetId);
     List<String> ids = present.stream().map(SignatureHandler::id).toList();
     if (!ids.containsAll(command.getSignatureIdsList())
         || !ids.containsAll(command.getRequiredIdsList())) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_CHANGED,
           "signature_ids",
           "the signatures of the asset \"" + assetId + "\" have changed; list them again");

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
@@ -18,25 +18,25 @@ import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.Availability;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.DigestRows;
-import dev.assetmanagerd.registry.table.KeptBlobs;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.QuotaBook;
+import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.Table;
-import dev.assetmanagerd.registry.table.Tally;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.DigestRows;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -49,10 +49,10 @@ final class UndeleteHandler {
   /**
    * record holds a {@link DeletedRecord}; the other columns and the labels are copies for queries.
    */
-  private static final List<Table> TABLES =
+  private static final List<TableDefinition> TABLES =
       List.of(
           table(
-              Feature.UNDELETE,
+              FormatFeature.UNDELETE,
               "deleted_assets",
               "SELECT number, expires_at, record FROM deleted_assets ORDER BY number",
               "IIB",
@@ -89,58 +89,59 @@ final class UndeleteHandler {
           List.of(
               command(
                   UndeleteAsset.class,
-                  Feature.UNDELETE,
-                  Audit.id(UndeleteAsset::getAssetId),
+                  FormatFeature.UNDELETE,
+                  AuditEventDefinition.id(UndeleteAsset::getAssetId),
                   UndeleteHandler::undelete),
               command(
                   PurgeDeleted.class,
-                  Feature.UNDELETE,
-                  Audit.id(PurgeDeleted::getAssetId)
+                  FormatFeature.UNDELETE,
+                  AuditEventDefinition.id(PurgeDeleted::getAssetId)
                       .onSuccess(
                           (command, outcome) ->
-                              Audit.eventIfAny(outcome.getDeletedPurged().getAssetIdsList())),
+                              AuditEventDefinition.eventIfAny(
+                                  outcome.getDeletedPurged().getAssetIdsList())),
                   UndeleteHandler::purge)),
           TABLES);
 
   private final Sql sql;
-  private final Tally tally;
+  private final RegistryCounters counters;
   private final AssetHandler assets;
-  private final QuotaBook quotas;
-  private final KeptBlobs kept;
+  private final QuotaAccounting quotas;
+  private final BlobsKeptForBackups kept;
   private final SignatureHandler signatures;
 
   UndeleteHandler(HandlerContext context) {
     this.sql = context.sql();
-    this.tally = context.tally();
+    this.counters = context.counters();
     this.assets = new AssetHandler(context);
-    this.quotas = new QuotaBook(sql);
-    this.kept = new KeptBlobs(sql);
+    this.quotas = new QuotaAccounting(sql);
+    this.kept = new BlobsKeptForBackups(sql);
     this.signatures = new SignatureHandler(context);
   }
 
   /** Records all that is needed to bring back an asset that is about to be purged. */
-  void keep(Asset asset, MarkDeleting command, EntryTime time) {
+  void keep(Asset asset, MarkDeleting command, EntryContext time) {
     DeletedRecord.Builder record =
-        new AssetRecords(new ReadContext(sql, time.formatLevel(), time.clockMillis()))
+        new AssetRecoveryMetadata(new ReadContext(sql, time.formatLevel(), time.clockMillis()))
             .of(asset)
             .setDeletedAt(time.wallSeconds())
             .setDeletedBy(time.caller())
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
             .setCollection(command.getCollection());
 
-    new DeletedRows(sql, time).add(record.build(), time.after(command.getUndeleteMillis()));
+    new DeletedAssetRows(sql, time).add(record.build(), time.after(command.getUndeleteMillis()));
   }
 
   /**
    * Undeletes an asset, and a set's deleted members with it. This counts as use, or the next
    * garbage collection would delete the asset again.
    */
-  Outcome undelete(UndeleteAsset command, EntryTime time) {
+  Outcome undelete(UndeleteAsset command, EntryContext time) {
     String id = command.getAssetId();
-    DeletedRows rows = new DeletedRows(sql, time);
-    DeletedRows.Deletion deletion = rows.deletion(id, command.getNumber()).orElse(null);
+    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
+    DeletedAssetRows.Deletion deletion = rows.deletion(id, command.getNumber()).orElse(null);
     if (deletion == null) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_ASSET_NOT_FOUND,
           "asset_id",
           "no deleted asset that can still be undeleted has the id \"%s\"%s"
@@ -150,7 +151,7 @@ final class UndeleteHandler {
     SnapshotRecord snapshot = deletion.record().getSnapshot();
     VmRecord vm = new VmRows(sql, time).get(snapshot.getVm());
     if (vm.getManaged() && vm.getDeleted() && snapshot.getNumber() >= vm.getFirstNumber()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_STATE,
           "asset_id",
           "\"%s\" is a save of the deleted VM \"%s\"; use \"vm undelete\""
@@ -159,22 +160,22 @@ final class UndeleteHandler {
     return undelete(deletion, time);
   }
 
-  Outcome undelete(DeletedRows.Deletion deletion, EntryTime time) {
+  Outcome undelete(DeletedAssetRows.Deletion deletion, EntryContext time) {
     String id = deletion.record().getAsset().getId();
-    DeletedRows rows = new DeletedRows(sql, time);
+    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
     if (AssetRows.find(sql, id).isPresent()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_ASSET_EXISTS, "asset_id", "another asset has the id \"" + id + "\" now");
     }
-    List<DeletedRows.Deletion> all = new ArrayList<>();
+    List<DeletedAssetRows.Deletion> all = new ArrayList<>();
     for (SetMember member : deletion.record().getMembersList()) {
       Optional<Asset.Builder> live = AssetRows.find(sql, member.getAssetId());
-      Optional<DeletedRows.Deletion> deleted =
+      Optional<DeletedAssetRows.Deletion> deleted =
           live.isPresent() ? Optional.empty() : rows.deletion(member);
       if (live.or(() -> deleted.map(found -> found.record().getAsset().toBuilder()))
           .filter(asset -> SetHandler.isMember(asset, member))
           .isEmpty()) {
-        return Outcomes.rejected(
+        return Rejections.rejected(
             Rule.RULE_ASSET_NOT_AVAILABLE,
             "asset_id",
             "the member \"%s\" of the set \"%s\" is purged or replaced"
@@ -190,7 +191,7 @@ final class UndeleteHandler {
       return refusal;
     }
     AssetUndeleted.Builder last = AssetUndeleted.newBuilder();
-    for (DeletedRows.Deletion one : all) {
+    for (DeletedAssetRows.Deletion one : all) {
       rows.remove(one);
       last.setAsset(restore(one.record(), time));
     }
@@ -198,7 +199,7 @@ final class UndeleteHandler {
   }
 
   @CanIgnoreReturnValue
-  Asset restore(DeletedRecord record, EntryTime time) {
+  Asset restore(DeletedRecord record, EntryContext time) {
     Asset asset =
         record.getAsset().toBuilder()
             .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
@@ -213,24 +214,24 @@ final class UndeleteHandler {
         .getMembersList()
         .forEach(member -> new SetRows(sql, time.formatLevel()).add(id, member.getAssetId()));
     if (record.hasSnapshot()) {
-      new SnapshotRows(sql, time).restore(id, record.getSnapshot());
+      new SaveRows(sql, time).restore(id, record.getSnapshot());
     }
     if (new SetRows(sql, time.formatLevel()).lacksMember(id)) {
-      new Availability(sql, tally, time.formatLevel()).lose(id);
+      new AssetAvailability(sql, counters, time.formatLevel()).lose(id);
       return asset.toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR).build();
     }
     return asset;
   }
 
-  Outcome purge(PurgeDeleted command, EntryTime time) {
+  Outcome purge(PurgeDeleted command, EntryContext time) {
     int limit = command.getLimit();
     if (limit < 1) {
-      return Outcomes.invalid("limit", limit + " is not 1 or more");
+      return Rejections.invalid("limit", limit + " is not 1 or more");
     }
-    DeletedRows rows = new DeletedRows(sql, time);
-    List<DeletedRows.Deletion> found = rows.toPurge(command, limit + 1L);
+    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
+    List<DeletedAssetRows.Deletion> found = rows.toPurge(command, limit + 1L);
     DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
-    for (DeletedRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
+    for (DeletedAssetRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
       purge(rows, deletion, time);
       if (!command.getAssetId().isEmpty()) {
         purgeFiles(rows, deletion, time);
@@ -241,10 +242,10 @@ final class UndeleteHandler {
   }
 
   /** Purges all deletions of an id. Returns whether one of them could have been undeleted. */
-  boolean purgeAllOf(String id, EntryTime time) {
-    DeletedRows rows = new DeletedRows(sql, time);
+  boolean purgeAllOf(String id, EntryContext time) {
+    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
     boolean any = rows.deletion(id, 0).isPresent();
-    for (DeletedRows.Deletion deletion : rows.ofId(id, Long.MAX_VALUE)) {
+    for (DeletedAssetRows.Deletion deletion : rows.ofId(id, Long.MAX_VALUE)) {
       purge(rows, deletion, time);
       purgeFiles(rows, deletion, time);
     }
@@ -252,7 +253,7 @@ final class UndeleteHandler {
   }
 
   /** Purges the deleted files of a purged set, unless another deleted set needs them. */
-  private void purgeFiles(DeletedRows rows, DeletedRows.Deletion set, EntryTime time) {
+  private void purgeFiles(DeletedAssetRows rows, DeletedAssetRows.Deletion set, EntryContext time) {
     for (SetMember member : set.record().getMembersList()) {
       rows.deletion(member)
           .filter(
@@ -263,7 +264,7 @@ final class UndeleteHandler {
     }
   }
 
-  void purge(DeletedRows rows, DeletedRows.Deletion deletion, EntryTime time) {
+  void purge(DeletedAssetRows rows, DeletedAssetRows.Deletion deletion, EntryContext time) {
     Asset asset = deletion.record().getAsset();
     rows.remove(deletion);
     kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);

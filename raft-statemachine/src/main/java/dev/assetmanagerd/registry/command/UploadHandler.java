@@ -14,15 +14,15 @@ import dev.assetmanagerd.log.v1.UploadAppended;
 import dev.assetmanagerd.log.v1.UploadClosed;
 import dev.assetmanagerd.log.v1.UploadOpened;
 import dev.assetmanagerd.log.v1.UploadState;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.AssetSize;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.AssetSizeLimit;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.QuotaBook;
-import dev.assetmanagerd.registry.table.UploadRows;
+import dev.assetmanagerd.registry.table.blob.UploadRows;
+import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -80,33 +80,37 @@ public final class UploadHandler {
           List.of(
               command(
                   OpenUpload.class,
-                  Feature.BASE,
-                  Audit.id(OpenUpload::getUploadId),
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(OpenUpload::getUploadId),
                   UploadHandler::open),
-              command(AppendUpload.class, Feature.BASE, Audit.never(), UploadHandler::append),
+              command(
+                  AppendUpload.class,
+                  FormatFeature.BASE,
+                  AuditEventDefinition.never(),
+                  UploadHandler::append),
               command(
                   CloseUpload.class,
-                  Feature.BASE,
-                  Audit.id(CloseUpload::getUploadId)
+                  FormatFeature.BASE,
+                  AuditEventDefinition.id(CloseUpload::getUploadId)
                       .onSuccess(
                           (command, outcome) ->
                               outcome.getUploadClosed().getClosed()
-                                  ? Audit.event(command.getUploadId())
+                                  ? AuditEventDefinition.event(command.getUploadId())
                                   : null),
                   UploadHandler::close)),
           List.of());
 
   private final Sql sql;
   private final UploadRows rows;
-  private final QuotaBook quotas;
+  private final QuotaAccounting quotas;
 
   UploadHandler(HandlerContext context) {
     this.sql = context.sql();
     this.rows = new UploadRows(sql);
-    this.quotas = new QuotaBook(sql);
+    this.quotas = new QuotaAccounting(sql);
   }
 
-  Outcome open(OpenUpload command, EntryTime time) {
+  Outcome open(OpenUpload command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed == null) {
       malformed = tooLarge(command, time.formatLevel());
@@ -115,11 +119,11 @@ public final class UploadHandler {
       return malformed;
     }
     if (sql.first(EXISTS, row -> true, command.getUploadId()).isPresent()) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "upload_id", "the upload \"" + command.getUploadId() + "\" exists already");
     }
     if (sql.integer(COUNT, time.clockMillis()) >= OPEN_MAX) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_TOO_MANY_UPLOADS,
           "",
           OPEN_MAX + " uploads are open already; try again when some of them have ended");
@@ -155,7 +159,7 @@ public final class UploadHandler {
         .build();
   }
 
-  Outcome append(AppendUpload command, EntryTime time) {
+  Outcome append(AppendUpload command, EntryContext time) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -166,7 +170,7 @@ public final class UploadHandler {
     }
     UploadState upload = found.get().state();
     if (upload.getDirect()) {
-      return Outcomes.invalid("upload_id", "a direct upload cannot be appended to");
+      return Rejections.invalid("upload_id", "a direct upload cannot be appended to");
     }
     if (isRepeated(command)) {
       return appended(upload);
@@ -196,7 +200,7 @@ public final class UploadHandler {
   }
 
   /** Aborts an open upload. A completed upload is left unchanged. */
-  Outcome close(CloseUpload command, EntryTime time) {
+  Outcome close(CloseUpload command, EntryContext time) {
     boolean open =
         rows.find(command.getUploadId(), time.clockMillis())
             .filter(UploadRows.Found::isOpen)
@@ -209,7 +213,7 @@ public final class UploadHandler {
   }
 
   /** The reason why an upload cannot become this asset; null if it can. */
-  @Nullable Outcome refusal(String uploadId, Asset wanted, EntryTime time) {
+  @Nullable Outcome refusal(String uploadId, Asset wanted, EntryContext time) {
     Optional<UploadRows.Found> found = rows.find(uploadId, time.clockMillis());
     if (found.isEmpty() || !found.get().isOpen()) {
       return notFound(uploadId);
@@ -222,14 +226,14 @@ public final class UploadHandler {
   }
 
   /** The asset that a completed upload has become. */
-  Optional<String> assetOf(String uploadId, EntryTime time) {
+  Optional<String> assetOf(String uploadId, EntryContext time) {
     return rows.find(uploadId, time.clockMillis())
         .map(found -> found.state().getAssetId())
         .filter(id -> !id.isEmpty());
   }
 
   /** Marks an open upload as completed. */
-  void complete(String uploadId, String assetId, EntryTime time) {
+  void complete(String uploadId, String assetId, EntryContext time) {
     sql.updateOne(COMPLETE, assetId, time.after(COMPLETED_MILLIS), uploadId);
     sql.update(DELETE_PARTS, uploadId);
   }
@@ -245,7 +249,7 @@ public final class UploadHandler {
         .isPresent();
   }
 
-  private UploadState now(String uploadId, EntryTime time) {
+  private UploadState now(String uploadId, EntryContext time) {
     return rows.find(uploadId, time.clockMillis()).orElseThrow().state();
   }
 
@@ -256,7 +260,7 @@ public final class UploadHandler {
   }
 
   private static Outcome notFound(String uploadId) {
-    return Outcomes.rejected(
+    return Rejections.rejected(
         Rule.RULE_UPLOAD_NOT_FOUND,
         "upload_id",
         "no upload with the id \"" + uploadId + "\" is open");
@@ -278,7 +282,7 @@ public final class UploadHandler {
   private static @Nullable Outcome full(AppendUpload command, UploadRows.Found found) {
     UploadState upload = found.state();
     if (command.getSizeBytes() > upload.getMaxBytes() - upload.getOffset()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_UPLOAD_FULL,
           "size_bytes",
           "the upload may have %d bytes; it has %d, and %d more are too many"
@@ -286,7 +290,7 @@ public final class UploadHandler {
     }
     return found.parts() < PARTS_MAX
         ? null
-        : Outcomes.rejected(
+        : Rejections.rejected(
             Rule.RULE_UPLOAD_FULL,
             "upload_id",
             "the upload has %d parts, which is the maximum".formatted(PARTS_MAX));
@@ -294,44 +298,45 @@ public final class UploadHandler {
 
   private static @Nullable Outcome malformed(OpenUpload command) {
     if (command.getUploadId().isEmpty()) {
-      return Outcomes.invalid("upload_id", "the upload has no id");
+      return Rejections.invalid("upload_id", "the upload has no id");
     }
     if (command.getMetadata().size() > METADATA_BYTES_MAX) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "metadata",
           "has %d bytes; at most %d are allowed"
               .formatted(command.getMetadata().size(), METADATA_BYTES_MAX));
     }
     if (!command.getChecksum().isEmpty() && !BlobName.isChecksum(command.getChecksum())) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "checksum", "\"" + command.getChecksum() + "\" is not a SHA-256 in lower-case hex");
     }
     if (command.getMaxBytes() < 0) {
-      return Outcomes.invalid("max_bytes", command.getMaxBytes() + " is negative");
+      return Rejections.invalid("max_bytes", command.getMaxBytes() + " is negative");
     }
     if (command.getQuota().getSizeBytes() < 0) {
-      return Outcomes.invalid(
+      return Rejections.invalid(
           "quota.size_bytes", command.getQuota().getSizeBytes() + " is negative");
     }
     if (command.getTtlMillis() <= 0) {
-      return Outcomes.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
+      return Rejections.invalid("ttl_millis", command.getTtlMillis() + " is not 1 or more");
     }
     return malformed(command.getDigestState().size());
   }
 
   private static @Nullable Outcome tooLarge(OpenUpload command, int formatLevel) {
-    Outcome tooLarge = AssetSize.refusal("max_bytes", command.getMaxBytes(), formatLevel);
+    Outcome tooLarge = AssetSizeLimit.refusal("max_bytes", command.getMaxBytes(), formatLevel);
     return tooLarge != null
         ? tooLarge
-        : AssetSize.refusal("quota.size_bytes", command.getQuota().getSizeBytes(), formatLevel);
+        : AssetSizeLimit.refusal(
+            "quota.size_bytes", command.getQuota().getSizeBytes(), formatLevel);
   }
 
   private static @Nullable Outcome malformed(AppendUpload command) {
     if (command.getSizeBytes() <= 0) {
-      return Outcomes.invalid("size_bytes", command.getSizeBytes() + " is not 1 or more");
+      return Rejections.invalid("size_bytes", command.getSizeBytes() + " is not 1 or more");
     }
     if (command.getPartId().isEmpty()) {
-      return Outcomes.invalid("part_id", "the part has no id");
+      return Rejections.invalid("part_id", "the part has no id");
     }
     return malformed(command.getDigestState().size());
   }
@@ -339,7 +344,7 @@ public final class UploadHandler {
   private static @Nullable Outcome malformed(int digestStateBytes) {
     return digestStateBytes <= DIGEST_STATE_BYTES_MAX
         ? null
-        : Outcomes.invalid(
+        : Rejections.invalid(
             "digest_state",
             "has %d bytes; at most %d are allowed"
                 .formatted(digestStateBytes, DIGEST_STATE_BYTES_MAX));

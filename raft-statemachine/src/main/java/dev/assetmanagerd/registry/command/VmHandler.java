@@ -12,17 +12,17 @@ import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmChanged;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.model.VmText;
-import dev.assetmanagerd.registry.audit.Audit;
-import dev.assetmanagerd.registry.model.EntryTime;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.model.VmLocationText;
+import dev.assetmanagerd.registry.audit.AuditEventDefinition;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.DeletedRows;
-import dev.assetmanagerd.registry.table.ErasureRows;
-import dev.assetmanagerd.registry.table.Listing;
-import dev.assetmanagerd.registry.table.SnapshotRows;
-import dev.assetmanagerd.registry.table.VmRows;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -39,15 +39,26 @@ final class VmHandler {
       new RegistryFeature<>(
           VmHandler::new,
           List.of(
-              command(EditVm.class, Feature.VMS, Audit.id(EditVm::getName), VmHandler::edit),
-              command(RemoveVm.class, Feature.VMS, Audit.id(RemoveVm::getName), VmHandler::remove),
+              command(
+                  EditVm.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.id(EditVm::getName),
+                  VmHandler::edit),
+              command(
+                  RemoveVm.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.id(RemoveVm::getName),
+                  VmHandler::remove),
               command(
                   UndeleteVm.class,
-                  Feature.VMS,
-                  Audit.id(UndeleteVm::getName),
+                  FormatFeature.VMS,
+                  AuditEventDefinition.id(UndeleteVm::getName),
                   VmHandler::undelete),
               command(
-                  ImportVm.class, Feature.VMS, Audit.id(ImportVm::getName), VmHandler::importVm)),
+                  ImportVm.class,
+                  FormatFeature.VMS,
+                  AuditEventDefinition.id(ImportVm::getName),
+                  VmHandler::importVm)),
           List.of(VmRows.TABLE, VmRows.LABELS));
 
   private final Sql sql;
@@ -65,14 +76,14 @@ final class VmHandler {
   }
 
   static Outcome unknown(String name) {
-    return Outcomes.rejected(Rule.RULE_VM_NOT_FOUND, "name", VmText.unknown(name));
+    return Rejections.rejected(Rule.RULE_VM_NOT_FOUND, "name", VmLocationText.unknown(name));
   }
 
   /** Rejects a command that was meant for another VM of this name; null if it was not. */
   static @Nullable Outcome replaced(VmRows vms, String name, String uid) {
     return uid.isEmpty() || uid.equals(VmRows.uid(name, vms.get(name)))
         ? null
-        : Outcomes.rejected(Rule.RULE_VM_REPLACED, "uid", VmText.replaced(name));
+        : Rejections.rejected(Rule.RULE_VM_REPLACED, "uid", VmLocationText.replaced(name));
   }
 
   /**
@@ -80,7 +91,7 @@ final class VmHandler {
    * name has been reused.
    */
   static Outcome about(VmRows vms, String name, Outcome outcome) {
-    if (!Feature.VM_IDENTITY.isIn(vms.formatLevel())) {
+    if (!FormatFeature.VM_IDENTITY.isIn(vms.formatLevel())) {
       return outcome;
     }
     VmRecord vm = vms.get(name);
@@ -97,14 +108,14 @@ final class VmHandler {
   /** Why a new VM cannot have this name; null if it can. */
   static @Nullable Outcome taken(VmRows vms, String name) {
     if (name.isEmpty()) {
-      return Outcomes.invalid("name", "the VM has no name");
+      return Rejections.invalid("name", "the VM has no name");
     }
     return vms.live(name).isPresent()
-        ? Outcomes.rejected(Rule.RULE_VM_EXISTS, "name", "the VM \"" + name + "\" exists")
+        ? Rejections.rejected(Rule.RULE_VM_EXISTS, "name", "the VM \"" + name + "\" exists")
         : null;
   }
 
-  static VmRecord.Builder create(VmRows vms, String name, VmOptions options, EntryTime time) {
+  static VmRecord.Builder create(VmRows vms, String name, VmOptions options, EntryContext time) {
     VmRecord.Builder vm = vms.begin(name, time.wallSeconds());
     return vm.setManaged(true)
         .setRevision(vm.getFirstNumber())
@@ -112,7 +123,7 @@ final class VmHandler {
         .setOptions(VmOptions.newBuilder().setKeep(VmRows.DEFAULT_KEEP).mergeFrom(options));
   }
 
-  private Outcome edit(EditVm command, EntryTime time) {
+  private Outcome edit(EditVm command, EntryContext time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     Outcome refusal = refusal(vms, name, command);
@@ -147,15 +158,15 @@ final class VmHandler {
     if (edit.hasHost()
         && vm.get().hasOwner()
         && !List.of(vm.get().getHost(), vm.get().getOwner().getHost()).contains(edit.getHost())) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_STATE, "host", VmRows.busy(name, vm.get()).orElseThrow());
     }
-    if (options(vm.get(), edit).getLabelsCount() > Listing.LABELS_MAX) {
-      return Outcomes.invalid("labels", "the VM would have more than " + Listing.LABELS_MAX);
+    if (options(vm.get(), edit).getLabelsCount() > AssetListing.LABELS_MAX) {
+      return Rejections.invalid("labels", "the VM would have more than " + AssetListing.LABELS_MAX);
     }
     return vms.snapshots().kept(name).containsAll(edit.getRemoveCheckpointsList())
         ? null
-        : Outcomes.rejected(
+        : Rejections.rejected(
             Rule.RULE_CHANGED, "remove_checkpoints", "the VM does not keep all of them");
   }
 
@@ -173,21 +184,21 @@ final class VmHandler {
   /** Removes the checkpoints, and returns the record with its new options. */
   static VmRecord.Builder edited(VmRows vms, String name, EditVm edit) {
     VmRecord vm = vms.get(name);
-    SnapshotRows snapshots = vms.snapshots();
+    SaveRows snapshots = vms.snapshots();
     for (String id : edit.getRemoveCheckpointsList()) {
       if (snapshots.newest(name).equals(Optional.of(id))) {
         snapshots.setCheckpoint(id, "");
       } else {
         snapshots.setKept(id, false);
       }
-      vms.notes().changed(name);
+      vms.recoveryRecords().changed(name);
     }
     return vm.toBuilder()
         .setOptions(options(vm, edit))
         .setHost(edit.hasHost() ? edit.getHost() : vm.getHost());
   }
 
-  Outcome remove(RemoveVm command, EntryTime time) {
+  Outcome remove(RemoveVm command, EntryContext time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     Optional<VmRecord> vm = vms.live(name);
@@ -200,17 +211,17 @@ final class VmHandler {
     }
     Optional<String> busy = VmRows.busy(name, vm.get());
     if (busy.isPresent() && !command.getForce()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_STATE, "name", busy.get() + ". \"vm delete --force\" deletes it as it is");
     }
     vms.delete(name);
-    return about(vms, name, changed(OwnerHandler.givenUp(vm.get())));
+    return about(vms, name, changed(VmOwnerHandler.givenUp(vm.get())));
   }
 
   /**
    * Undeletes a VM. Its latest save must still be restorable; older saves may already be purged.
    */
-  private Outcome undelete(UndeleteVm command, EntryTime time) {
+  private Outcome undelete(UndeleteVm command, EntryContext time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     Outcome taken = taken(vms, name);
@@ -219,18 +230,18 @@ final class VmHandler {
     }
     VmRecord vm = vms.get(name);
     if (new ErasureRows(sql, time).isErased(name, vm)) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_NOT_FOUND,
           "name",
           "the VM \"" + name + "\" was erased, which cannot be undone");
     }
-    SnapshotRows snapshots = vms.snapshots();
+    SaveRows snapshots = vms.snapshots();
     List<String> present = snapshots.endedWith(name);
     Map<Long, String> saves = new TreeMap<>(Comparator.reverseOrder());
     new TreeMap<>(vm.getDeletedSavesMap()).forEach((id, number) -> saves.put(number, id));
     present.forEach(id -> saves.put(snapshots.find(id).orElseThrow().getNumber(), id));
     if (saves.isEmpty()) {
-      return Outcomes.rejected(
+      return Rejections.rejected(
           Rule.RULE_VM_NOT_FOUND, "name", "no deleted VM with a save has the name \"" + name + '"');
     }
     List<String> warnings = new ArrayList<>();
@@ -241,7 +252,7 @@ final class VmHandler {
         continue;
       }
       Outcome outcome =
-          new DeletedRows(sql, time)
+          new DeletedAssetRows(sql, time)
               .deletion(id, 0)
               .filter(
                   found ->
@@ -250,7 +261,7 @@ final class VmHandler {
               .map(found -> undeletes.undelete(found, time))
               .orElseGet(
                   () ->
-                      Outcomes.rejected(
+                      Rejections.rejected(
                           Rule.RULE_VM_NOT_FOUND, "name", "the save \"" + id + "\" is purged"));
       if (outcome.hasRejection() && snapshots.newest(name).isEmpty()) {
         return outcome;
@@ -264,7 +275,7 @@ final class VmHandler {
     return about(vms, name, changed(warnings));
   }
 
-  private Outcome importVm(ImportVm command, EntryTime time) {
+  private Outcome importVm(ImportVm command, EntryContext time) {
     VmRows vms = new VmRows(sql, time);
     String name = command.getName();
     Outcome taken = taken(vms, name);
@@ -273,11 +284,11 @@ final class VmHandler {
     }
     List<String> ids = command.getSnapshotIdsList();
     if (ids.isEmpty() || Set.copyOf(ids).size() < ids.size()) {
-      return Outcomes.invalid("snapshot_ids", "must name a snapshot, and none twice");
+      return Rejections.invalid("snapshot_ids", "must name a snapshot, and none twice");
     }
     for (String id : ids) {
       if (vms.snapshots().find(id).filter(snapshot -> snapshot.getVm().isEmpty()).isEmpty()) {
-        return Outcomes.invalid(
+        return Rejections.invalid(
             "snapshot_ids", "\"" + id + "\" is no snapshot, or belongs to a VM");
       }
     }
@@ -285,7 +296,7 @@ final class VmHandler {
     for (String id : Lists.reverse(ids)) {
       SnapshotRecord snapshot = vms.snapshots().find(id).orElseThrow();
       vms.snapshots().remove(id);
-      VmHeads.append(vms, vm, id, snapshot.toBuilder().setVm(name).build());
+      VmHeadUpdater.append(vms, vm, id, snapshot.toBuilder().setVm(name).build());
     }
     vms.renew(name, vm);
     return about(vms, name, changed(List.of()));

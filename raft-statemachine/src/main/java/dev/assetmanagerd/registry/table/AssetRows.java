@@ -16,7 +16,7 @@ import java.util.Optional;
 /** Converts rows of {@code assets} and {@code asset_labels} to messages of the API. */
 public final class AssetRows {
   /** For {@code FROM assets AS a}; {@link #fromRow} reads them in this order. */
-  static final String COLUMNS =
+  public static final String COLUMNS =
       "a.id, a.name, a.type, a.status, a.backend, a.location, a.size_bytes, a.checksum,"
           + " a.created_by, a.created_at, a.last_accessed_at, a.lease_count, a.build_id,"
           + " a.source_image";
@@ -62,7 +62,7 @@ public final class AssetRows {
   }
 
   /** Adds the labels to all assets, with one query per thousand. */
-  static List<Asset> withLabels(Sql sql, List<Asset.Builder> assets) {
+  public static List<Asset> withLabels(Sql sql, List<Asset.Builder> assets) {
     Map<String, Asset.Builder> byId = new HashMap<>();
     assets.forEach(asset -> byId.put(asset.getId(), asset));
     List<String> ids = List.copyOf(byId.keySet());
@@ -87,7 +87,7 @@ public final class AssetRows {
   }
 
   /** An asset without its labels. */
-  static Asset.Builder fromRow(Row row) {
+  public static Asset.Builder fromRow(Row row) {
     return Asset.newBuilder()
         .setId(row.text(1))
         .setName(row.text(2))

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.registry.table;
 
-import static dev.assetmanagerd.registry.table.Table.table;
+import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import java.util.List;
 
 /**
@@ -209,77 +209,77 @@ public final class BaseSchema {
       List.of(FIRST, LEASES_AND_REPLIES, BlobSchema.STEP, UploadSchema.STEP, CHECKSUMS);
 
   /** The base tables as the state hash reads them. {@link #STEPS} creates them. */
-  public static final List<Table> HASHED =
+  public static final List<TableDefinition> HASHED =
       List.of(
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "progress",
               "SELECT cluster_time_millis, clock_term, clock_reading FROM progress ORDER BY id",
               "III"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "assets",
               "SELECT " + AssetRows.COLUMNS + " FROM assets AS a ORDER BY a.id",
               "TTIIITITTIIITT"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "asset_labels",
               "SELECT asset_id, key, value FROM asset_labels ORDER BY asset_id, key",
               "TTT"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "leases",
               "SELECT id, asset_id, acquired_by, acquired_at, expires_at, ttl_millis, session_id"
                   + " FROM leases ORDER BY id",
               "TTTIiIt"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "sessions",
               "SELECT id, host, opened_at, ttl_millis, grace_millis, expires_at FROM sessions"
                   + " ORDER BY id",
               "TTIIII"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "released_leases",
               "SELECT lease_id, asset_id, released_at FROM released_leases ORDER BY lease_id",
               "TTI"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "replies",
               "SELECT key, fingerprint, outcome, recorded_at FROM replies ORDER BY key",
               "TBBI"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "blob_reservations",
               "SELECT id, backend, location, checksum, size_bytes, expires_at FROM blob_reservations"
                   + " ORDER BY id",
               "TITTII"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "blob_tombstones",
               "SELECT location, backend, state, content, number, forget_at FROM blob_tombstones"
                   + " ORDER BY location, backend",
               "TIITIi"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "builds",
               "SELECT key, image, type, suggested_asset_id, state, attempt, build_id, asset_id, error,"
                   + " percent, current_step, requested_at, changed_at, deadline_millis,"
                   + " not_before_millis, since_millis, failures FROM builds ORDER BY key",
               "TTITIITTTITIIIIII"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "build_labels",
               "SELECT build_key, role, key, value FROM build_labels ORDER BY build_key, role, key",
               "TITT"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "uploads",
               "SELECT id, metadata, checksum, direct, max_bytes, ttl_millis, offset_bytes, parts,"
                   + " digest_state, expires_at, asset_id FROM uploads ORDER BY id",
               "TBTIIIIIBIT"),
           table(
-              Feature.BASE,
+              FormatFeature.BASE,
               "upload_parts",
               "SELECT upload_id, offset_bytes, size_bytes, part_id FROM upload_parts"
                   + " ORDER BY upload_id, offset_bytes",

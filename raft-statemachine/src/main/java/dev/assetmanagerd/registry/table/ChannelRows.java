@@ -6,11 +6,11 @@ import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.model.ChannelRules;
-import dev.assetmanagerd.registry.model.Feature;
-import dev.assetmanagerd.registry.model.Outcomes;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Row;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.sql.StoredMessages;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -71,7 +71,7 @@ public final class ChannelRows {
 
   public ChannelRows(Sql sql, int formatLevel) {
     this.sql = sql;
-    this.exist = Feature.CHANNELS.isIn(formatLevel);
+    this.exist = FormatFeature.CHANNELS.isIn(formatLevel);
   }
 
   /**
@@ -86,11 +86,11 @@ public final class ChannelRows {
   /** Builds the rejection for an asset id or channel that does not resolve to an asset. */
   public Outcome notFound(String field, String reference) {
     return exist && ChannelRules.isName(reference)
-        ? Outcomes.rejected(
+        ? Rejections.rejected(
             Rule.RULE_CHANNEL_NOT_FOUND,
             field,
             "there is no channel \"" + reference + "\", or it has no target yet")
-        : Outcomes.assetNotFound(field, reference);
+        : Rejections.assetNotFound(field, reference);
   }
 
   public Optional<Channel> find(String name) {
@@ -114,7 +114,7 @@ public final class ChannelRows {
   /** The moves of a channel, the latest first. */
   public List<Move> history(String name) {
     return exist
-        ? sql.list(HISTORY, row -> StoredMessages.decoded(Move.parser(), row.bytes(1)), name)
+        ? sql.list(HISTORY, row -> ProtobufColumns.decoded(Move.parser(), row.bytes(1)), name)
         : List.of();
   }
 
@@ -158,7 +158,7 @@ public final class ChannelRows {
   public void save(Channel channel, int type) {
     String name = channel.getName();
     Move current = channel.getCurrent();
-    sql.updateOne(SAVE, name, type, StoredMessages.encoded(channel));
+    sql.updateOne(SAVE, name, type, ProtobufColumns.encoded(channel));
     sql.update(RELEASE, name);
     if (ChannelRules.isWarming(channel)) {
       sql.updateOne(HOLD, name, Role.NEXT.number, channel.getWarming().getAssetId());
@@ -166,7 +166,7 @@ public final class ChannelRows {
     if (!channel.hasCurrent()) {
       return;
     }
-    sql.update(ADD_MOVE, name, current.getRevision(), StoredMessages.encoded(current));
+    sql.update(ADD_MOVE, name, current.getRevision(), ProtobufColumns.encoded(current));
     sql.update(FORGET_MOVES, name, current.getRevision() - HISTORY_MAX);
     sql.updateOne(HOLD, name, Role.TARGET.number, current.getAssetId());
     waysBack(history(name))
@@ -194,6 +194,6 @@ public final class ChannelRows {
   }
 
   private static Channel channel(Row row) {
-    return StoredMessages.decoded(Channel.parser(), row.bytes(1));
+    return ProtobufColumns.decoded(Channel.parser(), row.bytes(1));
   }
 }

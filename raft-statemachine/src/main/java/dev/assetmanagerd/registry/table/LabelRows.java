@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /** Writes the labels of assets, and counts their changes. */
@@ -38,7 +38,7 @@ public final class LabelRows {
   }
 
   public static long revision(Sql sql, String assetId, int formatLevel) {
-    return !Feature.LABEL_CHANGES.isIn(formatLevel)
+    return !FormatFeature.LABEL_CHANGES.isIn(formatLevel)
         ? 0
         : sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
   }

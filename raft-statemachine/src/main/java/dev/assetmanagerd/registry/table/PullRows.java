@@ -2,9 +2,9 @@ package dev.assetmanagerd.registry.table;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.log.v1.PullOrder;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.sql.StoredMessages;
 import java.util.Optional;
 
 /** Stores the requests of pulls, and the metadata of the images that the leader has built. */
@@ -16,10 +16,10 @@ public final class PullRows {
   }
 
   public static Optional<PullOrder> order(Sql sql, String key, int formatLevel) {
-    return Feature.PULLS.isIn(formatLevel)
+    return FormatFeature.PULLS.isIn(formatLevel)
         ? sql.first(
             "SELECT pull_order FROM pulls WHERE key = ?",
-            row -> StoredMessages.decoded(PullOrder.parser(), row.bytes(1)),
+            row -> ProtobufColumns.decoded(PullOrder.parser(), row.bytes(1)),
             key)
         : Optional.empty();
   }
@@ -32,7 +32,7 @@ public final class PullRows {
   }
 
   public static Optional<ByteString> metadata(Sql sql, String assetId, int formatLevel) {
-    return Feature.PULLS.isIn(formatLevel)
+    return FormatFeature.PULLS.isIn(formatLevel)
         ? sql.first(
             "SELECT json FROM asset_metadata WHERE asset_id = ?",
             row -> ByteString.copyFrom(row.bytes(1)),

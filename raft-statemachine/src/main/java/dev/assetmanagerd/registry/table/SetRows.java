@@ -3,7 +3,7 @@ package dev.assetmanagerd.registry.table;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.registry.model.Feature;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.List;
 import java.util.Optional;
@@ -14,9 +14,9 @@ import java.util.stream.Stream;
  * deletion. Empty if the format level predates sets.
  */
 public record SetRows(Sql sql, int formatLevel) {
-  public static final Table TABLE =
-      Table.table(
-          Feature.SETS,
+  public static final TableDefinition TABLE =
+      TableDefinition.table(
+          FormatFeature.SETS,
           "set_members",
           "SELECT set_id, asset_id FROM set_members ORDER BY set_id, asset_id",
           "TT",
@@ -24,7 +24,7 @@ public record SetRows(Sql sql, int formatLevel) {
           "CREATE INDEX set_members_by_asset ON set_members (asset_id, set_id)");
 
   /** The negation of {@link #isFile} in SQL, to append to a type column. */
-  static final String NO_FILE = " NOT IN (6, 7)";
+  public static final String NO_FILE = " NOT IN (6, 7)";
 
   /** Whether an asset was uploaded for a set. */
   public static boolean isFile(AssetOrBuilder asset) {
@@ -61,7 +61,7 @@ public record SetRows(Sql sql, int formatLevel) {
 
   /** Whether a set counts as unavailable, because one of its members is. */
   public boolean lacksMember(String setId) {
-    return Feature.SET_STATUS.isIn(formatLevel)
+    return FormatFeature.SET_STATUS.isIn(formatLevel)
         && !ids(
                 "SELECT id FROM set_members CROSS JOIN assets ON id = asset_id WHERE set_id = ? AND status = 4 LIMIT 1",
                 setId)
@@ -111,7 +111,7 @@ public record SetRows(Sql sql, int formatLevel) {
 
   /** Returns an SQL condition that excludes saves which have expired at the time {@code ?1}. */
   private String isKept(String column) {
-    return Feature.SNAPSHOTS.isIn(formatLevel)
+    return FormatFeature.SNAPSHOTS.isIn(formatLevel)
         ? "NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = "
             + column
             + " AND s.expires_at <= ?1)"
@@ -130,7 +130,7 @@ public record SetRows(Sql sql, int formatLevel) {
   }
 
   private List<String> ids(String query, Object... arguments) {
-    return Feature.SETS.isIn(formatLevel)
+    return FormatFeature.SETS.isIn(formatLevel)
         ? sql.list(query, row -> row.text(1), arguments)
         : List.of();
   }

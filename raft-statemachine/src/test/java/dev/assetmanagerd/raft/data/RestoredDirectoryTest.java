@@ -8,7 +8,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
-import dev.assetmanagerd.raft.Committed;
+import dev.assetmanagerd.raft.CommittedOutcome;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.TestCluster;
 import dev.assetmanagerd.raft.TestCommands;
@@ -47,7 +47,7 @@ class RestoredDirectoryTest {
         assertThat(restored.readsLinearizably(id, "a-2")).as("a-2 on %s", id).isTrue();
         assertThat(restored.node(id).lineage()).isEqualTo(LINEAGE);
       }
-      Committed written = restored.propose("n2", TestCommands.register("a-3"));
+      CommittedOutcome written = restored.propose("n2", TestCommands.register("a-3"));
       assertThat(written.index()).isGreaterThan(copy.position().index());
       restored.awaitEqualHashes();
       // Restores once more, from the data that the nodes have now.

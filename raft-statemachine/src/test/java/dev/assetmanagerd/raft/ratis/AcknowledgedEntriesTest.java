@@ -81,7 +81,7 @@ class AcknowledgedEntriesTest {
             .setProperties(properties)
             .setStateMachine(new Recorder())
             .build();
-    receiver = AppendsInTurn.of(follower, new EarlyElection());
+    receiver = SerializedAppends.of(follower, new EarlyElection());
     follower.start();
   }
 
@@ -114,7 +114,7 @@ class AcknowledgedEntriesTest {
     }
   }
 
-  /** The fault that {@link AppendsInTurn} guards against; see {@link RatisFaultsTest}. */
+  /** The fault that {@link SerializedAppends} guards against; see {@link RatisFaultsTest}. */
   @Test
   void ratisAloneAcknowledgesEntriesBeforeTheyAreDurable() throws Exception {
     receiver = follower;

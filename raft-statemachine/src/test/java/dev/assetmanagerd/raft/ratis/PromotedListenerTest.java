@@ -92,7 +92,7 @@ class PromotedListenerTest {
         if (timerFirst) {
           awaitState(division, Thread.State.BLOCKED);
         }
-        Thread leader = promote(AppendsInTurn.of(listener, new EarlyElection()), group, answer);
+        Thread leader = promote(SerializedAppends.of(listener, new EarlyElection()), group, answer);
         await("it waits for the lock, or for the timer")
             .until(
                 () ->

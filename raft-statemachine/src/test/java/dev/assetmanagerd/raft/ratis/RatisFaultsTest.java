@@ -73,7 +73,7 @@ class RatisFaultsTest {
     }
   }
 
-  /** See {@link SnapshotSender}. */
+  /** See {@link RaftSnapshotSender}. */
   @Test
   void answeredSnapshotChunkStaysOnHeap() {
     var answers = new AtomicReference<@Nullable ClientInterceptor>();

@@ -131,7 +131,7 @@ public final class FaultProxy implements AutoCloseable {
       InputStream in = new BufferedInputStream(connection.getInputStream());
       boolean more = true;
       while (more) {
-        Optional<Head> head = Head.read(in);
+        Optional<HttpMessageHead> head = HttpMessageHead.read(in);
         more = head.isPresent() && exchange(connection, head.get(), in);
       }
     } catch (IOException e) {
@@ -141,10 +141,11 @@ public final class FaultProxy implements AutoCloseable {
     }
   }
 
-  private boolean exchange(Socket connection, Head head, InputStream in) throws IOException {
+  private boolean exchange(Socket connection, HttpMessageHead head, InputStream in)
+      throws IOException {
     ProxiedRequest request = ProxiedRequest.parse(head.startLine());
     requests.add(request);
-    return new Exchange(connection, server, faultOf(request), closed).run(head, request, in);
+    return new ProxyExchange(connection, server, faultOf(request), closed).run(head, request, in);
   }
 
   private @Nullable Fault faultOf(ProxiedRequest request) {

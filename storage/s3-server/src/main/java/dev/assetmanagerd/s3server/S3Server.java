@@ -78,7 +78,7 @@ public final class S3Server implements AutoCloseable {
   private Optional<String> tryToStore() {
     try {
       String bucket = newBucket();
-      SignedCall.put(endpoint.resolve("/" + bucket + "/first"), new byte[1]);
+      SigV4Request.put(endpoint.resolve("/" + bucket + "/first"), new byte[1]);
       return Optional.of(bucket);
     } catch (IOException notYet) {
       return Optional.empty();
@@ -94,13 +94,13 @@ public final class S3Server implements AutoCloseable {
     if (Files.isRegularFile(file)) {
       Files.write(file, bytes);
     } else {
-      SignedCall.put(endpoint.resolve("/" + bucket + "/" + key), bytes);
+      SigV4Request.put(endpoint.resolve("/" + bucket + "/" + key), bytes);
     }
   }
 
   /** Returns the bytes of an object. */
   public byte[] read(String bucket, String key) throws IOException {
-    return SignedCall.get(endpoint.resolve("/" + bucket + "/" + key));
+    return SigV4Request.get(endpoint.resolve("/" + bucket + "/" + key));
   }
 
   /** Returns the server that all tests in this JVM share. It ends with the JVM; do not close it. */
@@ -126,7 +126,7 @@ public final class S3Server implements AutoCloseable {
    * @throws IOException if it exists, or the name is not valid
    */
   public void createBucket(String name) throws IOException {
-    SignedCall.put(endpoint.resolve("/" + name), new byte[0]);
+    SigV4Request.put(endpoint.resolve("/" + name), new byte[0]);
   }
 
   /** Kills the server and deletes its data. */

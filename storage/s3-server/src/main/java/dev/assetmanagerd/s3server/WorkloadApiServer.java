@@ -42,7 +42,7 @@ public final class WorkloadApiServer implements AutoCloseable {
       Metadata.Key.of("workload.spiffe.io", Metadata.ASCII_STRING_MARSHALLER);
 
   private final Path socket;
-  private final Authority authority;
+  private final TestCertificateAuthority authority;
   private final EventLoopGroup thread =
       new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
   private final List<StreamObserver<X509SVIDResponse>> watchers = new ArrayList<>();
@@ -53,7 +53,7 @@ public final class WorkloadApiServer implements AutoCloseable {
    * @param directory directory of the socket; needs a short path
    * @param authority issues the certificates
    */
-  public WorkloadApiServer(Path directory, Authority authority) {
+  public WorkloadApiServer(Path directory, TestCertificateAuthority authority) {
     this.socket = directory.resolve("agent.sock");
     this.authority = authority;
   }
@@ -115,7 +115,7 @@ public final class WorkloadApiServer implements AutoCloseable {
   }
 
   /** Issues an SVID that is valid since 10 s ago. */
-  public static X509Bundle svid(Authority authority, String id, Duration life) {
+  public static X509Bundle svid(TestCertificateAuthority authority, String id, Duration life) {
     Instant now = Instant.now();
     return authority.issue(
         certificate ->

@@ -8,13 +8,13 @@ public interface BlobQuarantine {
    * How many damaged copies to keep once their blob has been restored; the oldest are deleted
    * first. A copy whose blob has not been restored is kept until people delete it.
    */
-  int MAX_SET_ASIDE = 8;
+  int MAX_QUARANTINED = 8;
 
   /**
-   * Returns whether {@link #setAside} works in this store. If not, damaged bytes stay in place
+   * Returns whether {@link #quarantine} works in this store. If not, damaged bytes stay in place
    * until the right ones are {@linkplain BlobWriter#put put} over them.
    */
-  boolean canSetAside();
+  boolean canQuarantine();
 
   /**
    * Moves a damaged blob to a place that no location leads to, for people to look at. When this
@@ -26,5 +26,5 @@ public interface BlobQuarantine {
    * @return false if nothing was moved, because the blob is gone or has changed
    * @throws InvalidLocationException if the location is not valid in this store
    */
-  boolean setAside(BlobStat wrong) throws IOException;
+  boolean quarantine(BlobStat wrong) throws IOException;
 }

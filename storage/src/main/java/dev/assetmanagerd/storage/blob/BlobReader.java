@@ -66,7 +66,7 @@ public interface BlobReader {
     return true;
   }
 
-  default BlobIndexes indexes() {
-    return BlobIndexes.NONE;
+  default BlockIndexStore indexes() {
+    return BlockIndexStore.NONE;
   }
 }

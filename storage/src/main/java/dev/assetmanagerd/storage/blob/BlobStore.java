@@ -4,6 +4,11 @@ import java.io.IOException;
 
 /** Combines all interfaces of a blob store. Give each caller only the one that it needs. */
 public interface BlobStore
-    extends BlobReader, BlobWriter, BlobDeleter, BlobLister, BlobCleaner, BlobQuarantine {
-  StoreFiles files() throws IOException;
+    extends BlobReader,
+        BlobWriter,
+        BlobDeleter,
+        BlobLister,
+        InterruptedUploadCleaner,
+        BlobQuarantine {
+  StoreMetadataFiles files() throws IOException;
 }

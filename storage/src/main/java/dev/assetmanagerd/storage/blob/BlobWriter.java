@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.blob;
 
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.IoRunner;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -15,8 +15,8 @@ public interface BlobWriter {
   Path stagingDirectory();
 
   /** Runs file system calls for {@link #stagingDirectory()}. */
-  default IoSteps steps() {
-    return IoSteps.DIRECT;
+  default IoRunner steps() {
+    return IoRunner.DIRECT;
   }
 
   /**

@@ -11,8 +11,8 @@ import java.util.Optional;
 
 /**
  * Lets clients upload directly to the store instead of through a node. The bytes are kept with the
- * {@linkplain BlobParts parts} of the upload, and are not a blob until they are published. Not
- * every store supports this. Thread-safe; blocks for I/O.
+ * {@linkplain UploadPartStore parts} of the upload, and are not a blob until they are published.
+ * Not every store supports this. Thread-safe; blocks for I/O.
  */
 public interface DirectUploads {
   /**

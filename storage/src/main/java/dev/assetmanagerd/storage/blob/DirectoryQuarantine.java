@@ -3,7 +3,7 @@ package dev.assetmanagerd.storage.blob;
 import static dev.assetmanagerd.storage.file.FileModes.lstat;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.storage.file.StaleHandles;
+import dev.assetmanagerd.storage.file.StaleNfsHandleRetry;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a store's damaged files in {@code .quarantine}, which no blob location can refer to. See
- * {@link SetAsideName} for their names.
+ * {@link QuarantineName} for their names.
  */
 final class DirectoryQuarantine {
   private static final Logger log = LoggerFactory.getLogger(DirectoryQuarantine.class);
@@ -32,7 +32,7 @@ final class DirectoryQuarantine {
 
   DirectoryQuarantine(Path realRoot) {
     this.root = realRoot;
-    this.directory = realRoot.resolve(SetAsideName.DIRECTORY);
+    this.directory = realRoot.resolve(QuarantineName.DIRECTORY);
   }
 
   /**
@@ -43,7 +43,7 @@ final class DirectoryQuarantine {
    */
   boolean take(Path file, BlobStat expected, Instant now) throws IOException {
     SharedDirectoryBlobStore.createDirectory(directory);
-    Path aside = directory.resolve(SetAsideName.of(expected.location(), now));
+    Path aside = directory.resolve(QuarantineName.of(expected.location(), now));
     if (!isSame(file, expected) || !move(file, aside)) {
       return false;
     }
@@ -53,15 +53,15 @@ final class DirectoryQuarantine {
       giveBack(aside, file);
       return false;
     }
-    StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(file.resolveSibling("")));
-    log.warn("Damaged blob {} is set aside as {}", file, aside.getFileName());
+    StaleNfsHandleRetry.retryingAction(() -> DurableFiles.syncDirectory(file.resolveSibling("")));
+    log.warn("Damaged blob {} is quarantined as {}", file, aside.getFileName());
     shrink();
     return true;
   }
 
   private static boolean isSame(Path file, BlobStat expected) throws IOException {
     try {
-      BasicFileAttributes now = StaleHandles.retrying(() -> lstat(file));
+      BasicFileAttributes now = StaleNfsHandleRetry.retrying(() -> lstat(file));
       return now.isRegularFile()
           && now.size() == expected.sizeBytes()
           && now.lastModifiedTime().toInstant().equals(expected.lastModified());
@@ -72,7 +72,7 @@ final class DirectoryQuarantine {
 
   private static boolean move(Path file, Path aside) throws IOException {
     try {
-      StaleHandles.retrying(() -> Files.move(file, aside, StandardCopyOption.ATOMIC_MOVE));
+      StaleNfsHandleRetry.retrying(() -> Files.move(file, aside, StandardCopyOption.ATOMIC_MOVE));
       return true;
     } catch (NoSuchFileException e) {
       // An NFS client gets this error if it repeats a rename whose answer was lost.
@@ -96,7 +96,7 @@ final class DirectoryQuarantine {
     List<String> all = new ArrayList<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
       files.forEach(file -> all.add(String.valueOf(file.getFileName())));
-      for (String old : SetAsideName.surplus(all, this::isThere)) {
+      for (String old : QuarantineName.surplus(all, this::isThere)) {
         Files.deleteIfExists(directory.resolve(old));
       }
     } catch (IOException | DirectoryIteratorException e) {

@@ -3,7 +3,7 @@ package dev.assetmanagerd.storage.blob;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ public final class Hashing {
    * @param pace gets the number of bytes after each read, and may wait
    */
   public static Content sha256(ReadableByteChannel channel, LongConsumer pace) throws IOException {
-    Digests digest = Digests.sha256();
+    StreamDigester digest = StreamDigester.sha256();
     long size =
         SparseChannel.copy(channel, Long.MAX_VALUE, ByteSink.counting(pace).andThen(digest));
     return new Content(size, new Sha256(digest.finish().sha256()));

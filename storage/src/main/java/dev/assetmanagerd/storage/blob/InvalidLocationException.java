@@ -22,7 +22,7 @@ public class InvalidLocationException extends IOException {
     StringBuilder shown = new StringBuilder();
     for (int i = 0; i < Math.min(location.length(), MAX_SHOWN); i++) {
       char c = location.charAt(i);
-      if (LocationSyntax.isUnprintable(c)) {
+      if (BlobLocationSyntax.isUnprintable(c)) {
         shown.append(String.format("\\u%04x", (int) c));
       } else {
         shown.append(c);

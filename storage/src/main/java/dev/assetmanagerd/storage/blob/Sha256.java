@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -109,7 +109,7 @@ public record Sha256(String hex) {
    */
   public static Sha256 madeUp(String description) {
     String digest =
-        HexFormat.of().formatHex(Digests.newSha256().digest(description.getBytes(UTF_8)));
+        HexFormat.of().formatHex(StreamDigester.newSha256().digest(description.getBytes(UTF_8)));
     return new Sha256(MADE_UP + digest.substring(MADE_UP.length()));
   }
 

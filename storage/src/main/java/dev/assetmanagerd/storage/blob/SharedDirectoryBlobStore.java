@@ -7,7 +7,7 @@ import dev.assetmanagerd.storage.blob.ConfinedDirectory.Found;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.file.StaleHandles;
+import dev.assetmanagerd.storage.file.StaleNfsHandleRetry;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  * <p>A content-addressed blob is the file {@code ab/abcd…}, or {@code ab/abcd….2} and so on, with
  * mode 0444. To publish it, a flushed file is renamed and its directory is flushed. So a blob is
  * either complete and durable, or absent. Other files under the root can be read and deleted by
- * their relative path, see {@link LocationSyntax}. Neither locations nor symbolic links lead out of
- * the root.
+ * their relative path, see {@link BlobLocationSyntax}. Neither locations nor symbolic links lead
+ * out of the root.
  *
  * <p>Calls that fail on a stale NFS handle are repeated; other I/O errors are thrown. A root that
  * disappears is not created again: an unmounted share is an error, not an empty store.
@@ -49,7 +49,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   private final List<Path> rootSpellings;
   private final ConfinedDirectory tree;
   private final StagingArea staging;
-  private final SharedDirectoryBlobParts parts;
+  private final DirectoryUploadPartStore parts;
   private final DirectoryQuarantine quarantine;
 
   /** Shard directories whose own entry has been flushed; at most 256. */
@@ -60,7 +60,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     this.rootSpellings = List.of(root, realRoot);
     this.tree = new ConfinedDirectory(realRoot);
     this.staging = staging;
-    this.parts = new SharedDirectoryBlobParts(realRoot, this::requirePresent);
+    this.parts = new DirectoryUploadPartStore(realRoot, this::requirePresent);
     this.quarantine = new DirectoryQuarantine(realRoot);
   }
 
@@ -146,18 +146,18 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   /** Returns the parts of uploads, which are kept in the same directory. */
-  public BlobParts parts() {
+  public UploadPartStore parts() {
     return parts;
   }
 
   @Override
-  public BlobIndexes indexes() {
-    return new DirectoryIndexes(root.resolve(BlobIndexes.DIRECTORY), staging);
+  public BlockIndexStore indexes() {
+    return new DirectoryBlockIndexStore(root.resolve(BlockIndexStore.DIRECTORY), staging);
   }
 
   @Override
-  public StoreFiles files() {
-    return new DirectoryFiles(root, staging, this::requirePresent);
+  public StoreMetadataFiles files() {
+    return new DirectoryMetadataFiles(root, staging, this::requirePresent);
   }
 
   @Override
@@ -172,7 +172,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
 
   @Override
   public Optional<BlobStat> stat(String location) throws IOException {
-    String relative = LocationSyntax.relative(location, rootSpellings);
+    String relative = BlobLocationSyntax.relative(location, rootSpellings);
     return findFile(relative)
         .map(
             found ->
@@ -187,7 +187,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     if (offset < 0) {
       throw new IllegalArgumentException("offset " + offset);
     }
-    return StaleHandles.retrying(
+    return StaleNfsHandleRetry.retrying(
         () -> SparseReader.openToSend(require(location), offset, LinkOption.NOFOLLOW_LINKS));
   }
 
@@ -209,11 +209,11 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       StagingArea.requireWhole(staged, sizeBytes);
       Path shard = durableShard(digest);
       Path target = shard.resolve(ConfinedDirectory.lastName(location));
-      if (!StaleHandles.retrying(() -> isWhole(target, sizeBytes))) {
+      if (!StaleNfsHandleRetry.retrying(() -> isWhole(target, sizeBytes))) {
         publish(staged, target, sizeBytes);
       }
       // Sync even if the blob existed: another node may have renamed it without syncing yet.
-      StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(shard));
+      StaleNfsHandleRetry.retryingAction(() -> DurableFiles.syncDirectory(shard));
     } finally {
       DurableFiles.discard(staged);
     }
@@ -223,7 +223,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
       throws IOException {
     try {
-      LocationSyntax.check(location);
+      BlobLocationSyntax.check(location);
       requirePresent();
       StagingArea.requireWhole(staged, sizeBytes);
       Path directory = root;
@@ -242,47 +242,47 @@ public final class SharedDirectoryBlobStore implements BlobStore {
 
   @Override
   public boolean delete(String location) throws IOException {
-    String relative = LocationSyntax.relative(location, rootSpellings);
-    if (BlobCompanion.isCompanion(relative)) {
+    String relative = BlobLocationSyntax.relative(location, rootSpellings);
+    if (BlobSidecar.isCompanion(relative)) {
       throw new InvalidLocationException(location, "is a companion file; delete its blob instead");
     }
     boolean existed = findFile(relative).isPresent();
-    Optional<Found> parent = StaleHandles.retrying(() -> tree.findParent(relative));
+    Optional<Found> parent = StaleNfsHandleRetry.retrying(() -> tree.findParent(relative));
     if (parent.isEmpty()) {
       return false;
     }
     // Deletes a symbolic link itself, not its target, which may be another blob.
     Path file = parent.get().path().resolve(ConfinedDirectory.lastName(relative));
-    Path companion = file.resolveSibling(BlobCompanion.locationOf(nameOf(file)));
+    Path companion = file.resolveSibling(BlobSidecar.locationOf(nameOf(file)));
     // Delete the sidecar file first. After an interruption, the blob still exists and the deletion
     // can be repeated.
     if (!Files.isDirectory(companion, LinkOption.NOFOLLOW_LINKS)) {
-      StaleHandles.retrying(() -> Files.deleteIfExists(companion));
+      StaleNfsHandleRetry.retrying(() -> Files.deleteIfExists(companion));
     }
     Optional<Sha256> digest = Sha256.ofLocation(relative);
     if (digest.isPresent()) {
-      StaleHandles.retryingAction(() -> indexes().delete(digest.get()));
+      StaleNfsHandleRetry.retryingAction(() -> indexes().delete(digest.get()));
     }
-    boolean deleted = existed && StaleHandles.retrying(() -> Files.deleteIfExists(file));
-    StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(parent.get().path()));
+    boolean deleted = existed && StaleNfsHandleRetry.retrying(() -> Files.deleteIfExists(file));
+    StaleNfsHandleRetry.retryingAction(() -> DurableFiles.syncDirectory(parent.get().path()));
     return deleted;
   }
 
   @Override
-  public boolean canSetAside() {
+  public boolean canQuarantine() {
     return true;
   }
 
   @Override
-  public boolean setAside(BlobStat wrong) throws IOException {
-    Optional<Found> file = findFile(LocationSyntax.relative(wrong.location(), rootSpellings));
+  public boolean quarantine(BlobStat wrong) throws IOException {
+    Optional<Found> file = findFile(BlobLocationSyntax.relative(wrong.location(), rootSpellings));
     return file.isPresent() && quarantine.take(file.get().path(), wrong, staging.now());
   }
 
   @Override
   public Stream<BlobStat> list() throws IOException {
     requirePresent();
-    return ShardListing.of(root);
+    return BlobDirectoryListing.of(root);
   }
 
   /** On NFS, the server's time. It may be seconds behind if attributes are cached. */
@@ -293,12 +293,12 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   private Path require(String location) throws IOException {
-    String relative = LocationSyntax.relative(location, rootSpellings);
+    String relative = BlobLocationSyntax.relative(location, rootSpellings);
     return findFile(relative).orElseThrow(() -> new NoSuchFileException(relative)).path();
   }
 
   private Optional<Found> findFile(String relative) throws IOException {
-    Optional<Found> found = StaleHandles.retrying(() -> confirmed(tree.find(relative)));
+    Optional<Found> found = StaleNfsHandleRetry.retrying(() -> confirmed(tree.find(relative)));
     if (found.isEmpty()) {
       requirePresent();
     } else if (!found.get().attributes().isRegularFile()) {
@@ -347,7 +347,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       createDirectory(shard);
     }
     if (!durableShards.contains(shard)) {
-      StaleHandles.retryingAction(() -> DurableFiles.syncDirectory(root));
+      StaleNfsHandleRetry.retryingAction(() -> DurableFiles.syncDirectory(root));
       durableShards.add(shard);
     }
     return shard;
@@ -368,12 +368,12 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     String mode = FileModes.seal(staged);
     DurableFiles.syncFile(staged);
     try {
-      StaleHandles.retryingAction(() -> rename(staged, target, sizeBytes));
+      StaleNfsHandleRetry.retryingAction(() -> rename(staged, target, sizeBytes));
     } catch (AtomicMoveNotSupportedException e) {
       Path copy = staging.newFile();
       try {
         FileModes.copy(staged, copy, mode);
-        StaleHandles.retryingAction(() -> rename(copy, target, sizeBytes));
+        StaleNfsHandleRetry.retryingAction(() -> rename(copy, target, sizeBytes));
       } finally {
         DurableFiles.discard(copy);
       }

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
-import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.IoRunner;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -12,7 +12,7 @@ import java.util.Optional;
 /**
  * A complete, flushed file that is ready for {@link BlobWriter#put}.
  *
- * @param path where the file is. Closing the {@link Spool} deletes it, unless it was put
+ * @param path where the file is. Closing the {@link UploadSpool} deletes it, unless it was put
  * @param sizeBytes its size
  * @param digest of its content
  * @param sparseDigest of its content; empty for small files
@@ -27,8 +27,9 @@ public record SpooledFile(
    *
    * @param steps of the store that the file is staged for
    */
-  public Path duplicate(IoSteps steps) throws IOException {
-    Path duplicate = path.resolveSibling(StagedName.sibling(String.valueOf(path.getFileName())));
+  public Path duplicate(IoRunner steps) throws IOException {
+    Path duplicate =
+        path.resolveSibling(StagedFileName.sibling(String.valueOf(path.getFileName())));
     return steps.run("link a file", () -> linkOrCopy(duplicate), DurableFiles::discard);
   }
 

@@ -57,7 +57,7 @@ public final class StagingArea {
   }
 
   Path newFile() {
-    return directory.resolve(StagedName.next(nodeId));
+    return directory.resolve(StagedFileName.next(nodeId));
   }
 
   /** Tests the directory: writes a file, renames it like a blob, and reads it back. */
@@ -87,7 +87,7 @@ public final class StagingArea {
 
   /** Deletes what this node's earlier processes left behind. */
   public int deleteOwn() throws IOException {
-    return delete(directory, "*", file -> StagedName.isOf(nodeId, nameOf(file)));
+    return delete(directory, "*", file -> StagedFileName.isOf(nodeId, nameOf(file)));
   }
 
   /** Deletes the file of a {@link #probe} during which this node was killed. */
@@ -95,7 +95,7 @@ public final class StagingArea {
     delete(
         DurableFiles.directoryOf(directory),
         ".*",
-        file -> StagedName.isOf(nodeId, nameOf(file).substring(1)));
+        file -> StagedFileName.isOf(nodeId, nameOf(file).substring(1)));
   }
 
   /** Deletes files of any node that have not changed for a while, at least an hour. */
@@ -109,7 +109,7 @@ public final class StagingArea {
     }
     FileTime limit = FileTime.from(now().minus(age));
     return delete(
-        directory, "*", file -> StagedName.isStaged(nameOf(file)) && isOlder(file, limit));
+        directory, "*", file -> StagedFileName.isStaged(nameOf(file)) && isOlder(file, limit));
   }
 
   /** Returns the current time by the file server's clock, which also sets the times of files. */

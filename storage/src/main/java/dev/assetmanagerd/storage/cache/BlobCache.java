@@ -5,7 +5,7 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import dev.assetmanagerd.storage.stream.ParallelRequests;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -39,9 +39,9 @@ import org.slf4j.LoggerFactory;
  * <p>A blob is fetched once, however many callers ask for it, and even if all of them give up
  * meanwhile. It comes from the first source that has the right bytes. A file becomes visible when
  * its size and digest are verified and it is flushed. The cache never exceeds its limit: space is
- * reserved before a fetch begins, and {@link CacheSpace} evicts files for it, except those that are
- * held or pinned. Files are kept across restarts. A file that has changed since it was verified is
- * verified again before anybody gets it, and quarantined if it is damaged.
+ * reserved before a fetch begins, and {@link CacheEvictionPolicy} evicts files for it, except those
+ * that are held or pinned. Files are kept across restarts. A file that has changed since it was
+ * verified is verified again before anybody gets it, and quarantined if it is damaged.
  *
  * <p>Evicting a file removes only the cache's name for it. Hard links in jails stay, and use disk
  * space until they are deleted.
@@ -59,9 +59,9 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final CacheFiles files;
   private final CacheCounters counters = new CacheCounters();
   private final CacheContents contents;
-  private final CacheSpace space;
-  private final Verifier verifier;
-  private final Flights flights;
+  private final CacheEvictionPolicy space;
+  private final CacheVerifier verifier;
+  private final InFlightFetches flights;
   private final ThreadPoolExecutor ranges;
   private final ScheduledExecutorService keeper;
 
@@ -77,17 +77,17 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       throws IOException {
     this.options = options;
     this.files = files;
-    Quarantine quarantine = new Quarantine(files);
+    CacheQuarantine quarantine = new CacheQuarantine(files);
     this.contents = new CacheContents(files, options.maxBytes(), quarantine, clock, counters);
-    this.space = new CacheSpace(contents, quarantine, pinned);
-    this.verifier = new Verifier(files, contents);
+    this.space = new CacheEvictionPolicy(contents, quarantine, pinned);
+    this.verifier = new CacheVerifier(files, contents);
     int streams = options.concurrency() * options.rangesAtATime();
     // Twice the threads needed, because some may still be blocked on abandoned sources until those
     // answer or their connection closes.
     this.ranges = Threads.unqueued("cache-range-%d", 2 * (streams + ParallelRequests.MAX_EXTRA));
-    Fetcher fetcher =
-        new Fetcher(files, contents, space, verifier, options, counters, ranges, nanoClock);
-    this.flights = new Flights(fetcher, contents, counters, options, nanoClock);
+    BlobFetcher fetcher =
+        new BlobFetcher(files, contents, space, verifier, options, counters, ranges, nanoClock);
+    this.flights = new InFlightFetches(fetcher, contents, counters, options, nanoClock);
     this.keeper = Threads.timer("cache-keeper");
     Threads.repeat(keeper, KEEPING_INTERVAL, KEEPING_INTERVAL, this::keep);
   }
@@ -112,7 +112,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
-  public LocalBlob hold(WantedBlob wanted, Duration timeout, BooleanSupplier givenUp)
+  public LocalBlob hold(BlobFetchRequest wanted, Duration timeout, BooleanSupplier givenUp)
       throws IOException {
     Optional<CacheEntry> hit = contents.holdVerified(wanted.digest(), wanted.sparseDigest());
     if (hit.isPresent()) {
@@ -213,14 +213,14 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   @Override
   public Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException {
     try {
-      return Optional.of(FileChannel.open(new IndexFiles(files).path(digest)));
+      return Optional.of(FileChannel.open(new BlockIndexFiles(files).path(digest)));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
   }
 
   @Override
-  public Optional<ByteCounts> fetchCounts(Sha256 digest) {
+  public Optional<TransferByteCounts> fetchCounts(Sha256 digest) {
     return flights.of(digest).map(flight -> flight.counts);
   }
 
@@ -257,13 +257,13 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
-  public void useSpares(SpareFiles spares) {
+  public void useSpares(EvictionAdvisor spares) {
     space.useSpares(spares);
   }
 
   @Override
   public OptionalLong arrivedBytes(Sha256 digest) {
-    Optional<Flight> fetch = flights.of(digest);
+    Optional<InFlightFetch> fetch = flights.of(digest);
     return fetch.isEmpty()
         ? OptionalLong.empty()
         : OptionalLong.of(fetch.map(flight -> flight.partial).map(PartialBlob::arrived).orElse(0L));
@@ -271,7 +271,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   @Override
   public Optional<IncomingBlob> incoming(long sizeBytes) throws IOException {
-    Reservation reservation = new Reservation(null, sizeBytes);
+    ReservedCacheSpace reservation = new ReservedCacheSpace(null, sizeBytes);
     try {
       if (!space.tryReserve(reservation)) {
         return Optional.empty();
@@ -280,7 +280,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       return Optional.empty();
     }
     try {
-      return Optional.of(new ReservedFile(files, contents, reservation, files.newPartial()));
+      return Optional.of(new ReservedCacheFile(files, contents, reservation, files.newPartial()));
     } catch (IOException | RuntimeException e) {
       contents.giveBack(reservation);
       throw e;
@@ -289,15 +289,16 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
 
   @Override
   public void offer(SpooledFile upload) throws IOException {
-    Reservation reservation = new Reservation(null, CacheFiles.usedBytes(upload.path()));
+    ReservedCacheSpace reservation =
+        new ReservedCacheSpace(null, CacheFiles.usedBytes(upload.path()));
     if (!has(upload.digest()) && contents.tryReserve(reservation)) {
-      ReservedFile.link(files, contents, reservation, upload);
+      ReservedCacheFile.link(files, contents, reservation, upload);
     }
   }
 
   @Override
-  public CacheRoom room() {
-    return new CacheRoom(files, contents, space, this::held);
+  public CacheReservations reservations() {
+    return new CacheReservations(files, contents, space, this::held);
   }
 
   /** Returns the digests of all files in the cache, in no particular order. */
@@ -319,11 +320,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
-  public void glance(Sha256 digest) throws IOException {
+  public void quickCheck(Sha256 digest) throws IOException {
     Optional<CacheEntry> there = contents.hold(digest, true);
     if (there.isPresent()) {
       try {
-        verifier.glance(there.get());
+        verifier.quickCheck(there.get());
       } finally {
         contents.release(there.get());
       }
@@ -406,7 +407,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       files.restore();
       space.trim();
       // Check fetches first, so that one that finishes in between keeps its index.
-      new IndexFiles(files).deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
+      new BlockIndexFiles(files)
+          .deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
       contents.saveIndex();
     } catch (IOException | RuntimeException e) {
       log.warn("Cannot trim the cache {} or save its index: {}", files.directory(), e.toString());

@@ -26,8 +26,8 @@ public interface BlobSource {
    * Opens a part of which the reader already has some blocks. The channel spans the whole range,
    * but the content of unwanted blocks is undefined.
    */
-  default ReadableByteChannel open(BlobPart part) throws IOException {
-    return new GatheredRanges(this, part);
+  default ReadableByteChannel open(BlobRangeRequest part) throws IOException {
+    return new BlockRangeReader(this, part);
   }
 
   /**

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files in a cache, their users, and the space that is left. {@link CacheSpace} makes more
- * space.
+ * The files in a cache, their users, and the space that is left. {@link CacheEvictionPolicy} makes
+ * more space.
  *
  * <p>Space is reserved before the first byte of a blob arrives. Files, reservations and quarantined
  * files never exceed the limit together. Names are added and removed under this object's lock, so
@@ -39,7 +39,7 @@ final class CacheContents {
 
   private final CacheFiles files;
   private final long maxBytes;
-  private final Quarantine quarantine;
+  private final CacheQuarantine quarantine;
   private final InstantSource clock;
   private final CacheCounters counters;
 
@@ -52,7 +52,7 @@ final class CacheContents {
    */
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
-  private final Set<Reservation> reservations = new HashSet<>();
+  private final Set<ReservedCacheSpace> reservations = new HashSet<>();
 
   /** Guarded by its own monitor, so that saving it does not block the cache. */
   private final CacheIndex index;
@@ -68,7 +68,7 @@ final class CacheContents {
   CacheContents(
       CacheFiles files,
       long maxBytes,
-      Quarantine quarantine,
+      CacheQuarantine quarantine,
       InstantSource clock,
       CacheCounters counters)
       throws IOException {
@@ -232,7 +232,7 @@ final class CacheContents {
       counters.corrupt.increment();
     }
     log.error(
-        "The cached file of {} {}; it is set aside in {}",
+        "The cached file of {} {}; it is quarantined in {}",
         entry.digest,
         problem,
         files.directory().resolve("quarantine"));
@@ -245,7 +245,7 @@ final class CacheContents {
   }
 
   /** Reserves space if there is enough. */
-  synchronized boolean tryReserve(Reservation reservation) {
+  synchronized boolean tryReserve(ReservedCacheSpace reservation) {
     if (missing(reservation.bytes) > 0) {
       return false;
     }
@@ -258,9 +258,9 @@ final class CacheContents {
    * Replaces reservations with a single one. It may exceed the limit, because the data is already
    * on disk.
    */
-  synchronized Reservation exchange(List<Reservation> former, long bytes) {
+  synchronized ReservedCacheSpace exchange(List<ReservedCacheSpace> former, long bytes) {
     former.forEach(this::giveBack);
-    Reservation reservation = new Reservation(null, bytes);
+    ReservedCacheSpace reservation = new ReservedCacheSpace(null, bytes);
     reservations.add(reservation);
     reservedBytes += bytes;
     return reservation;
@@ -272,7 +272,7 @@ final class CacheContents {
   }
 
   /** Releases reserved space. Call it once. */
-  synchronized void giveBack(Reservation reservation) {
+  synchronized void giveBack(ReservedCacheSpace reservation) {
     if (!reservations.remove(reservation)) {
       throw new IllegalStateException("already released: " + reservation.bytes + " bytes");
     }
@@ -290,7 +290,8 @@ final class CacheContents {
    * Adds a sealed file to the cache, in its reserved space, and holds it. If the blob is already
    * there, holds that one and discards the file.
    */
-  CacheEntry publish(Path sealed, Sha256 digest, String sparseDigest, Reservation reservation)
+  CacheEntry publish(
+      Path sealed, Sha256 digest, String sparseDigest, ReservedCacheSpace reservation)
       throws IOException {
     long usedBytes = CacheFiles.usedBytes(sealed);
     long sizeBytes = CacheFiles.sizeOf(sealed);
@@ -328,7 +329,7 @@ final class CacheContents {
 
   /** Something that uses cache space: a file, or the reservation for one being written. */
   record Occupant(
-      @Nullable Sha256 digest, long bytes, boolean held, @Nullable Reservation reservation) {
+      @Nullable Sha256 digest, long bytes, boolean held, @Nullable ReservedCacheSpace reservation) {
     boolean isArriving() {
       return reservation != null;
     }
@@ -360,7 +361,7 @@ final class CacheContents {
    * Cancels a fetch by interrupting its thread. That is safe because the thread does nothing else
    * while its reservation exists.
    */
-  private synchronized void revoke(Reservation reservation) {
+  private synchronized void revoke(ReservedCacheSpace reservation) {
     if (reservations.contains(reservation)) {
       reservation.revoked = true;
       reservation.owner.interrupt();

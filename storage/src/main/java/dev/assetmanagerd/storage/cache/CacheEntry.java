@@ -30,7 +30,7 @@ final class CacheEntry {
   /**
    * Until this time, the result of the last quick check is reused. Guarded by this entry's lock.
    */
-  long nextGlanceNanos = System.nanoTime();
+  long nextQuickCheckNanos = System.nanoTime();
 
   long lastUseMillis;
 

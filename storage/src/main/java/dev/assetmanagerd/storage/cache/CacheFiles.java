@@ -36,10 +36,10 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
- *   blocks/             their block indexes, see {@link IndexFiles}
+ *   blocks/             their block indexes, see {@link BlockIndexFiles}
  *   ended/              the results of saves that an agent recovered from pending/
  *   partial/            files that are being fetched or deleted; the next start deletes them
- *   pending/            an agent's saves that are not uploaded yet, see {@link CacheRoom}
+ *   pending/            an agent's saves that are not uploaded yet, see {@link CacheReservations}
  *   quarantine/         damaged files, kept for inspection
  *   index               see {@link CacheIndex}
  *   lock                held by the one process that uses the directory
@@ -286,14 +286,14 @@ final class CacheFiles implements AutoCloseable {
   List<Path> quarantined() throws IOException {
     try {
       List<Path> files = DurableFiles.list(quarantine, "*");
-      files.sort(Comparator.comparing(CacheFiles::setAside).thenComparing(Path::toString));
+      files.sort(Comparator.comparing(CacheFiles::quarantineTime).thenComparing(Path::toString));
       return files;
     } catch (NoSuchFileException e) {
       return List.of();
     }
   }
 
-  private static String setAside(Path file) {
+  private static String quarantineTime(Path file) {
     String name = String.valueOf(file.getFileName());
     return name.substring(Math.min(name.length(), name.indexOf('.') + 1));
   }

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.cache;
 
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
@@ -29,13 +29,14 @@ public interface LocalBlobs {
    * @throws java.io.InterruptedIOException if the timeout is over
    * @throws java.util.concurrent.CancellationException if {@code givenUp} returns true
    */
-  LocalBlob hold(WantedBlob wanted, Duration timeout, BooleanSupplier givenUp) throws IOException;
+  LocalBlob hold(BlobFetchRequest wanted, Duration timeout, BooleanSupplier givenUp)
+      throws IOException;
 
   /**
-   * Like {@link #hold(WantedBlob, Duration, BooleanSupplier)}, for callers that never give up
+   * Like {@link #hold(BlobFetchRequest, Duration, BooleanSupplier)}, for callers that never give up
    * early.
    */
-  default LocalBlob hold(WantedBlob wanted, Duration timeout) throws IOException {
+  default LocalBlob hold(BlobFetchRequest wanted, Duration timeout) throws IOException {
     return hold(wanted, timeout, () -> false);
   }
 
@@ -75,7 +76,7 @@ public interface LocalBlobs {
    * Runs a quick check before a VM uses a file. Like {@link #verifyQuickly}, but skips a large file
    * that was checked recently.
    */
-  void glance(Sha256 digest) throws IOException;
+  void quickCheck(Sha256 digest) throws IOException;
 
   /** Whether the blob was here at the last check. Makes no I/O, and does not count as a use. */
   boolean has(Sha256 digest);
@@ -109,17 +110,17 @@ public interface LocalBlobs {
   }
 
   /** Sets the policy that decides which files are deleted first when space is needed. */
-  void useSpares(SpareFiles spares);
+  void useSpares(EvictionAdvisor spares);
 
   /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   OptionalLong arrivedBytes(Sha256 digest);
 
   /** Returns how many bytes a running fetch has transferred, skipped and reused so far. */
-  Optional<ByteCounts> fetchCounts(Sha256 digest);
+  Optional<TransferByteCounts> fetchCounts(Sha256 digest);
 
   /** Opens the block index of a blob that is here or is being fetched, if there is one. */
   Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException;
 
   /** Returns a new, empty space reservation. */
-  CacheRoom room();
+  CacheReservations reservations();
 }

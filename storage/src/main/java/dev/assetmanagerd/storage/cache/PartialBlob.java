@@ -4,10 +4,10 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.BlockIndex;
-import dev.assetmanagerd.storage.index.IndexReader;
-import dev.assetmanagerd.storage.index.IndexWriter;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.index.BlockIndexReader;
+import dev.assetmanagerd.storage.index.BlockIndexWriter;
 import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
@@ -30,11 +30,11 @@ final class PartialBlob {
   private final Path path;
   private final long sizeBytes;
   private final SparseDigest sparse = new SparseDigest();
-  private final @Nullable Digests inOrder;
+  private final @Nullable StreamDigester inOrder;
   private final Path indexFile;
 
   /** Null if the blob has no index, or it cannot be written. */
-  private @Nullable IndexWriter index;
+  private @Nullable BlockIndexWriter index;
 
   private OutputStream indexOut = OutputStream.nullOutputStream();
   private volatile long position;
@@ -46,7 +46,8 @@ final class PartialBlob {
    * @param inOrder digests to compute sequentially; null to compute only the sparse digest, which
    *     requires ranges aligned to its segments
    */
-  PartialBlob(CacheFiles files, long sizeBytes, @Nullable Digests inOrder) throws IOException {
+  PartialBlob(CacheFiles files, long sizeBytes, @Nullable StreamDigester inOrder)
+      throws IOException {
     this.path = files.newPartial(sizeBytes);
     this.sizeBytes = sizeBytes;
     this.inOrder = inOrder;
@@ -54,7 +55,7 @@ final class PartialBlob {
     if (sizeBytes >= BlockIndex.MIN_BLOB_BYTES) {
       try {
         indexOut = Files.newOutputStream(indexFile);
-        index = new IndexWriter(indexOut);
+        index = new BlockIndexWriter(indexOut);
       } catch (IOException e) {
         discardIndex(); // the index is optional
       }
@@ -86,7 +87,7 @@ final class PartialBlob {
   /** Hashes a range that is in the file. Any thread may call this. */
   Range hash(long start, long length) throws IOException {
     Range range = new Range(length, new SparseDigest(start), new ByteArrayOutputStream());
-    IndexWriter blocks = new IndexWriter(range.index());
+    BlockIndexWriter blocks = new BlockIndexWriter(range.index());
     readBack(start, length, inOrder == null ? blocks.andThen(range.digest()) : blocks);
     blocks.finish();
     return range;
@@ -104,7 +105,8 @@ final class PartialBlob {
     try {
       if (index != null) {
         index.append(
-            new IndexReader(new ByteArrayInputStream(range.index().toByteArray()), range.length()));
+            new BlockIndexReader(
+                new ByteArrayInputStream(range.index().toByteArray()), range.length()));
         if (end == sizeBytes) {
           index.finish(sizeBytes);
         }
@@ -125,8 +127,8 @@ final class PartialBlob {
   }
 
   /** Returns the digests of the complete file. Call it once. */
-  Digests.Result finish() throws IOException {
-    return inOrder == null ? new Digests.Result("", sparse.finish()) : inOrder.finish();
+  StreamDigester.Result finish() throws IOException {
+    return inOrder == null ? new StreamDigester.Result("", sparse.finish()) : inOrder.finish();
   }
 
   /** Returns the index of the complete file, if it could be written. */

@@ -3,8 +3,8 @@
  * verified before use. The cache has a size limit, but never evicts a file that a caller "holds",
  * that is, has requested and not yet closed.
  *
- * <p>Start with {@code BlobCache}. {@code Download} fetches one blob, and {@code CacheSpace}
- * decides what to evict.
+ * <p>Start with {@code BlobCache}. {@code BlobDownload} fetches one blob, and {@code
+ * CacheEvictionPolicy} decides what to evict.
  *
  * <p>Callers block while their fetch runs on a {@code cache-fetch} thread, which reads ranges in
  * parallel on {@code cache-range} threads. The {@code cache-keeper} thread trims the cache and

@@ -39,7 +39,7 @@ public final class Defragmenter {
           return;
         }
         List<Data> extents = new ArrayList<>();
-        Extents.forEachWritten(
+        FileExtents.forEachWritten(
             source,
             new Data(window * windowBytes, Math.min(size, (window + 1) * windowBytes)),
             extents::add);
@@ -56,7 +56,7 @@ public final class Defragmenter {
       throws IOException {
     int[] seams = new int[MAX_WINDOWS];
     AtomicLong lastEnd = new AtomicLong();
-    Extents.forEachWritten(
+    FileExtents.forEachWritten(
         file,
         new Data(0, size),
         extent -> {

@@ -12,7 +12,7 @@ public final class SparseAppender implements ByteSink {
   private static final long LARGE_HOLE_BYTES = 64 << 10;
 
   private final FileChannel file;
-  private final DirectWrites writes;
+  private final DirectIoWriter writes;
   private long appendedBytes;
   private long fileBytes;
 
@@ -25,7 +25,7 @@ public final class SparseAppender implements ByteSink {
 
   /** Given a path, uses direct I/O for a large file. The caller must then call {@link #release}. */
   public SparseAppender(FileChannel file, long sizeBytes, @Nullable Path path) {
-    this.writes = new DirectWrites(file, path);
+    this.writes = new DirectIoWriter(file, path);
     this.file = file;
     this.appendedBytes = sizeBytes;
     this.fileBytes = sizeBytes;

@@ -24,7 +24,7 @@ public interface SparseChannel extends ReadableByteChannel {
    */
   @CanIgnoreReturnValue
   static long copy(ReadableByteChannel channel, long maxBytes, ByteSink sink) throws IOException {
-    ByteBuffer buffer = Buffers.take();
+    ByteBuffer buffer = BufferPool.take();
     long done = 0;
     while (done < maxBytes) {
       // Limit each run of zeros, so that a sink that hashes them can be cancelled promptly.
@@ -32,7 +32,8 @@ public interface SparseChannel extends ReadableByteChannel {
       if (count > 0) {
         sink.writeZeros(count);
       } else {
-        count = channel.read(buffer.clear().limit((int) Math.min(Buffers.BYTES, maxBytes - done)));
+        count =
+            channel.read(buffer.clear().limit((int) Math.min(BufferPool.BYTES, maxBytes - done)));
         if (count < 0) {
           break;
         }
@@ -40,7 +41,7 @@ public interface SparseChannel extends ReadableByteChannel {
       }
       done += count;
     }
-    Buffers.giveBack(buffer);
+    BufferPool.giveBack(buffer);
     return done;
   }
 }

@@ -10,7 +10,7 @@ import java.util.zip.CRC32C;
  * preceded by its number, and then of the file size. It detects damage, but not tampering. The
  * values are stored, so the algorithm must not change.
  */
-public final class SparseCrc extends BlockSink {
+public final class SparseCrc extends ZeroBlockSplitter {
   private static final int READ_BYTES = 64 << 10;
 
   private final CRC32C crc = new CRC32C();

@@ -152,7 +152,7 @@ public final class SparseFiles {
             FileChannel.open(source, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS);
         FileChannel out =
             FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-        EarlyFlush flush = new EarlyFlush(target)) {
+        EarlyWriteback flush = new EarlyWriteback(target)) {
       ByteBuffer buffer =
           Objects.requireNonNullElseGet(
               BUFFERS.poll(), () -> ByteBuffer.allocateDirect(COPY_BYTES));
@@ -167,7 +167,7 @@ public final class SparseFiles {
       FileChannel in,
       FileChannel target,
       ByteBuffer buffer,
-      EarlyFlush flush,
+      EarlyWriteback flush,
       DoubleConsumer progress)
       throws IOException {
     long size = in.size();
@@ -280,7 +280,7 @@ public final class SparseFiles {
     }
 
     int fd = -1;
-    List<Data> found = new Ranges();
+    List<Data> found = new ByteRangeList();
     try {
       fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
       long end = 0;

@@ -39,7 +39,7 @@ public final class SparseReader implements SparseChannel {
   private long holeEnd;
 
   private long dataEnd;
-  private @Nullable DirectFile direct;
+  private @Nullable DirectIoFile direct;
   private long directStart = -1;
 
   private SparseReader(FileChannel file, int fd, long position) {
@@ -62,11 +62,11 @@ public final class SparseReader implements SparseChannel {
   public static SparseReader openToSend(Path blob, long offset, OpenOption... options)
       throws IOException {
     SparseReader reader = open(blob, offset, options);
-    long probe = Math.max(offset, DirectFile.CACHED_BYTES);
+    long probe = Math.max(offset, DirectIoFile.CACHED_BYTES);
     if (reader.fd >= 0
         && reader.hasUncachedDataAt(
-            probe - probe % DirectFile.BUFFER_BYTES + DirectFile.BUFFER_BYTES)) {
-      reader.direct = DirectFile.open(blob, StandardOpenOption.READ);
+            probe - probe % DirectIoFile.BUFFER_BYTES + DirectIoFile.BUFFER_BYTES)) {
+      reader.direct = DirectIoFile.open(blob, StandardOpenOption.READ);
     }
     return reader;
   }
@@ -162,7 +162,7 @@ public final class SparseReader implements SparseChannel {
       throw new ClosedChannelException();
     }
     ByteBuffer buffer = direct.buffer();
-    int at = (int) (position % DirectFile.BUFFER_BYTES);
+    int at = (int) (position % DirectIoFile.BUFFER_BYTES);
     if (directStart != position - at) {
       directStart = -1;
       direct.channel().read(buffer.clear(), position - at);
@@ -207,7 +207,7 @@ public final class SparseReader implements SparseChannel {
     }
     file.close();
     if (direct != null) {
-      DirectFile open = direct;
+      DirectIoFile open = direct;
       direct = null;
       open.close();
     }

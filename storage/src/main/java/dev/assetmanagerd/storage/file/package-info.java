@@ -3,8 +3,8 @@
  * handling of disk and NFS errors.
  *
  * <p>Start with {@code SparseFiles} and {@code ByteSink}; {@code LibC} has the main native
- * bindings. This package starts no threads: calls block the caller, unless an {@code IoSteps} moves
- * them to its own pool.
+ * bindings. This package starts no threads: calls block the caller, unless an {@code IoRunner}
+ * moves them to its own pool.
  *
  * <p>It must not depend on blobs or placement.
  */

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.http;
 
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
-import dev.assetmanagerd.storage.http.CheckedResolver.ForbiddenAddressException;
+import dev.assetmanagerd.storage.http.FilteringDnsResolver.ForbiddenAddressException;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.IOException;
 import java.net.UnknownHostException;
@@ -53,10 +53,10 @@ final class HttpExchanges implements AutoCloseable {
   private static final int MAX_REDIRECTS = 5;
   private static final Set<Integer> BUSY = Set.of(408, 425, 429, 500, 502, 503, 504);
 
-  private final HostList hosts;
+  private final HostAllowlist hosts;
   private final boolean allowPlain;
   private final Duration answerTimeout;
-  private final CheckedResolver resolver;
+  private final FilteringDnsResolver resolver;
   private final Optional<WebProxy> proxy;
   private final CloseableHttpClient client;
 
@@ -67,8 +67,8 @@ final class HttpExchanges implements AutoCloseable {
 
   HttpExchanges(
       HttpSourceOptions options,
-      HostList hosts,
-      CheckedResolver resolver,
+      HostAllowlist hosts,
+      FilteringDnsResolver resolver,
       SSLContext tls,
       Optional<WebProxy> proxy) {
     this.hosts = hosts;

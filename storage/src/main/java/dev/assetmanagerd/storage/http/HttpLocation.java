@@ -51,7 +51,7 @@ record HttpLocation(URI uri) {
   /**
    * @param location as the caller wrote it
    */
-  static HttpLocation parse(String location, HostList hosts, boolean allowPlain)
+  static HttpLocation parse(String location, HostAllowlist hosts, boolean allowPlain)
       throws InvalidLocationException {
     HttpLocation parsed = parse(location, hosts, allowPlain, MAX_CHARS);
     parsed.checkUnsigned(location);
@@ -63,7 +63,7 @@ record HttpLocation(URI uri) {
    *
    * @param target from the response; may be relative
    */
-  HttpLocation redirected(String target, HostList hosts, boolean allowPlain)
+  HttpLocation redirected(String target, HostAllowlist hosts, boolean allowPlain)
       throws InvalidLocationException {
     URI resolved;
     try {
@@ -142,7 +142,7 @@ record HttpLocation(URI uri) {
   }
 
   private static HttpLocation parse(
-      String location, HostList hosts, boolean allowPlain, int maxChars)
+      String location, HostAllowlist hosts, boolean allowPlain, int maxChars)
       throws InvalidLocationException {
     if (location.length() > maxChars) {
       throw invalid(location, "is longer than " + maxChars + " characters");

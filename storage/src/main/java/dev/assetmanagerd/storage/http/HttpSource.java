@@ -35,22 +35,22 @@ public final class HttpSource implements BlobReader, AutoCloseable {
   public HttpSource(HttpSourceOptions options) {
     this(
         options,
-        new CheckedResolver(
-            InetAddress::getAllByName, new AddressRules(options.allowPrivate())::objection),
+        new FilteringDnsResolver(
+            InetAddress::getAllByName, new AllowedAddressRules(options.allowPrivate())::objection),
         systemTls());
   }
 
-  HttpSource(HttpSourceOptions options, CheckedResolver resolver, SSLContext tls) {
+  HttpSource(HttpSourceOptions options, FilteringDnsResolver resolver, SSLContext tls) {
     this.exchanges =
         new HttpExchanges(
-            options, HostList.parse(options.hosts()), resolver, tls, Optional.empty());
+            options, HostAllowlist.parse(options.hosts()), resolver, tls, Optional.empty());
   }
 
   @Override
   public Optional<BlobStat> stat(String location) throws IOException {
     HttpLocation parsed = exchanges.parse(location);
     try {
-      HttpVersion version = ask(parsed);
+      HttpContentVersion version = ask(parsed);
       return Optional.of(
           new BlobStat(parsed.toString(), version.sizeBytes(), time(version.lastModified())));
     } catch (NoSuchFileException e) {
@@ -70,7 +70,8 @@ public final class HttpSource implements BlobReader, AutoCloseable {
           "negative byte range: offset " + offset + ", length " + length);
     }
     long end = length > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + length;
-    return WebResponse.ofBlob(new BlobRequests(exchanges, exchanges.parse(location)), offset, end);
+    return WebResponse.ofBlob(
+        new HttpBlobRequests(exchanges, exchanges.parse(location)), offset, end);
   }
 
   @Override
@@ -89,17 +90,17 @@ public final class HttpSource implements BlobReader, AutoCloseable {
     return Optional.empty();
   }
 
-  private HttpVersion ask(HttpLocation location) throws IOException {
+  private HttpContentVersion ask(HttpLocation location) throws IOException {
     try (Answer answer = exchanges.send("HEAD", location, Map.of())) {
-      if (answer.status() == 200 && HttpVersion.length(answer).isPresent()) {
-        return HttpVersion.of(answer);
+      if (answer.status() == 200 && HttpContentVersion.length(answer).isPresent()) {
+        return HttpContentVersion.of(answer);
       }
       if (answer.status() != 200 && !NO_HEAD.contains(answer.status())) {
         throw HttpExchanges.failure(answer);
       }
     }
     try (Answer answer = exchanges.send("GET", location, Map.of("Range", "bytes=0-0"))) {
-      return HttpVersion.of(answer);
+      return HttpContentVersion.of(answer);
     }
   }
 

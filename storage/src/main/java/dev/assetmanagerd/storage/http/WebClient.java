@@ -47,9 +47,10 @@ public final class WebClient implements AutoCloseable {
     this.exchanges =
         new HttpExchanges(
             options,
-            anyHost ? HostList.EVERY : HostList.parse(options.hosts()),
-            new CheckedResolver(
-                InetAddress::getAllByName, new AddressRules(options.allowPrivate())::objection),
+            anyHost ? HostAllowlist.EVERY : HostAllowlist.parse(options.hosts()),
+            new FilteringDnsResolver(
+                InetAddress::getAllByName,
+                new AllowedAddressRules(options.allowPrivate())::objection),
             HttpSource.systemTls(),
             proxy);
   }
@@ -89,7 +90,7 @@ public final class WebClient implements AutoCloseable {
   }
 
   private Answer sendWithLogins(
-      HttpLocation location, Map<String, String> headers, Logins logins, Retries retries)
+      HttpLocation location, Map<String, String> headers, Logins logins, HttpRetries retries)
       throws IOException {
     Function<HttpLocation, Map<String, String>> withLogin =
         target -> {

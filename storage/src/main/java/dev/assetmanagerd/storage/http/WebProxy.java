@@ -29,7 +29,7 @@ public record WebProxy(URI url, List<String> except) {
   }
 
   boolean serves(HttpLocation target) {
-    return !HostList.parse(except).allows(target.uri().getHost(), target.port(), true);
+    return !HostAllowlist.parse(except).allows(target.uri().getHost(), target.port(), true);
   }
 
   public BasicCredentialsProvider credentials() {

@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.http;
 
 import dev.assetmanagerd.storage.http.HttpExchanges.Answer;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,11 +23,11 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
   private static final int MAX_BREAKS_OF_A_BLOB = 16;
 
   interface Request {
-    Answer send(Map<String, String> moreHeaders, Retries retries) throws IOException;
+    Answer send(Map<String, String> moreHeaders, HttpRetries retries) throws IOException;
   }
 
   private final Request request;
-  private final Retries retries;
+  private final HttpRetries retries;
   private final Answer first;
   private final byte[] buffer = new byte[64 << 10];
   private volatile Answer current;
@@ -41,9 +41,10 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
   private String version = "";
 
   /** The digest of the bytes read so far; null if the caller verifies the content itself. */
-  private @Nullable MessageDigest digest = Digests.newSha256();
+  private @Nullable MessageDigest digest = StreamDigester.newSha256();
 
-  private WebResponse(Request request, Retries retries, long offset, long end) throws IOException {
+  private WebResponse(Request request, HttpRetries retries, long offset, long end)
+      throws IOException {
     this.request = request;
     this.retries = retries;
     this.position = offset;
@@ -52,17 +53,18 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
         request.send(
             offset == 0 && end == Long.MAX_VALUE ? Map.of() : Map.of("Range", range()), retries);
     this.current = first;
-    this.sizeBytes = HttpVersion.size(first).orElse(-1);
+    this.sizeBytes = HttpContentVersion.size(first).orElse(-1);
   }
 
   /** Requests a whole file. The response may have any status, and need not tell its length. */
   static WebResponse of(Request request) throws IOException {
-    return new WebResponse(request, new Retries(/* patient= */ true), 0, Long.MAX_VALUE);
+    return new WebResponse(request, new HttpRetries(/* patient= */ true), 0, Long.MAX_VALUE);
   }
 
   /** Requests the bytes from an offset to just before {@code end}. The caller verifies them. */
-  static WebResponse ofBlob(BlobRequests requests, long offset, long end) throws IOException {
-    WebResponse blob = new WebResponse(requests, new Retries(/* patient= */ false), offset, end);
+  static WebResponse ofBlob(HttpBlobRequests requests, long offset, long end) throws IOException {
+    WebResponse blob =
+        new WebResponse(requests, new HttpRetries(/* patient= */ false), offset, end);
     if (blob.status() != 200 && offset < blob.sizeBytes && !blob.isRequestedPart()) {
       blob.close();
       throw blob.status() == 206
@@ -97,7 +99,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
 
   /** Returns the announced length of the body, or -1. */
   public long length() {
-    return HttpVersion.length(first).orElse(-1);
+    return HttpContentVersion.length(first).orElse(-1);
   }
 
   /** Returns the exception for this response's error status. */
@@ -132,9 +134,9 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
         current.close();
         requireOpen();
         // Servers may send a shorter range than was requested.
-        boolean broken = position != HttpVersion.to(current).orElse(-1) + 1;
+        boolean broken = position != HttpContentVersion.to(current).orElse(-1) + 1;
         if ((status() != 200 && status() != 206)
-            || resumes == Retries.MAX_IN_A_ROW
+            || resumes == HttpRetries.MAX_IN_A_ROW
             || (broken && breaksLeft-- == 0)) {
           throw HttpExchanges.unavailable(
               first.location(), "broke off after " + position + " bytes: " + e.getMessage(), e);
@@ -184,7 +186,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
       }
     }
     if (current.status() == 200) {
-      sizeBytes = HttpVersion.length(current).orElse(sizeBytes);
+      sizeBytes = HttpContentVersion.length(current).orElse(sizeBytes);
     }
   }
 
@@ -210,7 +212,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
   }
 
   private boolean isRequestedPart() {
-    return current.status() == 206 && HttpVersion.from(current).orElse(-1) == position;
+    return current.status() == 206 && HttpContentVersion.from(current).orElse(-1) == position;
   }
 
   private static String version(Answer answer) {
@@ -223,7 +225,7 @@ public final class WebResponse extends InputStream implements ReadableByteChanne
     if (current.status() == 206 || position == 0) {
       return in;
     }
-    MessageDigest again = Digests.newSha256();
+    MessageDigest again = StreamDigester.newSha256();
     for (long left = position; left > 0; ) {
       int bytes = in.read(buffer, 0, (int) Math.min(left, buffer.length));
       if (bytes < 0) {

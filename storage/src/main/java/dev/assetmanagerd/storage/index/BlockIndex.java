@@ -60,7 +60,7 @@ public final class BlockIndex {
   /** Writes the index of a file. */
   public static void write(Path blob, Path index) throws IOException {
     try (OutputStream out = Files.newOutputStream(index)) {
-      IndexWriter writer = new IndexWriter(out);
+      BlockIndexWriter writer = new BlockIndexWriter(out);
       SparseReader.copy(blob, 0, Long.MAX_VALUE, writer);
       writer.finish();
     }
@@ -72,14 +72,14 @@ public final class BlockIndex {
    * @throws IOException if the index is damaged, or is not for a blob of this size
    */
   public static void copy(InputStream in, long blobBytes, OutputStream out) throws IOException {
-    IndexWriter writer = new IndexWriter(out);
-    writer.append(new IndexReader(in, blobBytes));
+    BlockIndexWriter writer = new BlockIndexWriter(out);
+    writer.append(new BlockIndexReader(in, blobBytes));
     writer.finish(blobBytes);
   }
 
   /** Returns the disk space that a blob needs: its non-zero blocks, and always its last block. */
   public static long dataBytes(InputStream index, long blobBytes) throws IOException {
-    IndexReader reader = new IndexReader(index, blobBytes);
+    BlockIndexReader reader = new BlockIndexReader(index, blobBytes);
     long blocks = 0;
     while (reader.hasNext()) {
       long hash = reader.next();

@@ -60,14 +60,14 @@ final class AllowedRoots {
    * @param held gets the directory and those above it, up to the root
    * @param created gets the directories that were created, outer ones first; null to create none
    */
-  HeldPath enter(Path directory, HeldPaths held, @Nullable List<Created> created)
+  PathHandle enter(Path directory, PathHandles held, @Nullable List<Created> created)
       throws IOException {
     Path root = rootOf(directory);
     if (!Files.isDirectory(root)) {
       Files.createDirectories(root); // slow if it exists, because it throws and catches
     }
     Path real = root.toRealPath();
-    HeldPath current = held.add(HeldPath.of(real, real));
+    PathHandle current = held.add(PathHandle.of(real, real));
     for (Path name : root.relativize(directory)) {
       if (!name.toString().isEmpty()) {
         current = step(current, name, directory, held, created);
@@ -76,13 +76,17 @@ final class AllowedRoots {
     return current;
   }
 
-  private HeldPath step(
-      HeldPath parent, Path name, Path directory, HeldPaths held, @Nullable List<Created> created)
+  private PathHandle step(
+      PathHandle parent,
+      Path name,
+      Path directory,
+      PathHandles held,
+      @Nullable List<Created> created)
       throws IOException {
     Path path = parent.path().resolve(name);
     boolean made =
         created != null && !Files.exists(path, LinkOption.NOFOLLOW_LINKS) && make(path, created);
-    HeldPath next = held.add(parent.child(name));
+    PathHandle next = held.add(parent.child(name));
     Inode found = next.inode();
     if (found.isSymbolicLink()) {
       requireTrusted(found.uid(), next.name(), directory);
@@ -150,7 +154,8 @@ final class AllowedRoots {
     return new PlacementException(Reason.IN_THE_WAY, path, "is not a directory", null);
   }
 
-  private HeldPath follow(Path path, Path link, Path directory, HeldPaths held) throws IOException {
+  private PathHandle follow(Path path, Path link, Path directory, PathHandles held)
+      throws IOException {
     Path real;
     try {
       real = path.toRealPath();
@@ -175,8 +180,8 @@ final class AllowedRoots {
   }
 
   /** Opens the directories from the root down, to notice if one was replaced by a link. */
-  private static HeldPath walk(Path root, Path directory, HeldPaths held) throws IOException {
-    HeldPath current = held.add(HeldPath.of(root, root));
+  private static PathHandle walk(Path root, Path directory, PathHandles held) throws IOException {
+    PathHandle current = held.add(PathHandle.of(root, root));
     for (Path name : root.relativize(directory)) {
       if (!name.toString().isEmpty()) {
         current = held.add(current.child(name));

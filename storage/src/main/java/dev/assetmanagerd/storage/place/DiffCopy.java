@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
-import dev.assetmanagerd.storage.file.Buffers;
-import dev.assetmanagerd.storage.file.EarlyFlush;
+import dev.assetmanagerd.storage.file.BufferPool;
+import dev.assetmanagerd.storage.file.EarlyWriteback;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -79,7 +79,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   /** Whether the file is as long as a reflink or a copy of these ranges. */
   public boolean hasExpectedSize() throws IOException {
     long size = Files.size(path);
-    return size == sizeBytes || size == Diffs.bytes(ranges);
+    return size == sizeBytes || size == DiffRanges.bytes(ranges);
   }
 
   /** Whether all ranges are aligned to page boundaries. */
@@ -103,14 +103,14 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     for (int i = earlier.size() - 1; i >= 0; i--) {
       DiffCopy below = earlier.get(i);
       sources.put(below.path(), below.partsOutside(all));
-      all = Diffs.union(all, below.ranges());
+      all = DiffRanges.union(all, below.ranges());
     }
     PageCache.prefetch(path, ranges);
     SparseCrc copied = new SparseCrc();
-    Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
+    Files.createFile(target, PosixFilePermissions.asFileAttribute(PrivateBlobSharing.OWNER_WRITES));
     try (RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
-        EarlyFlush flush = new EarlyFlush(target)) {
-      out.setLength(Diffs.bytes(all));
+        EarlyWriteback flush = new EarlyWriteback(target)) {
+      out.setLength(DiffRanges.bytes(all));
       transfer(
           sources,
           (bytes, at) -> {
@@ -130,7 +130,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     List<Part> found = new ArrayList<>();
     List<Part> parts = parts();
     int next = 0;
-    for (Data range : Diffs.without(ranges, others)) {
+    for (Data range : DiffRanges.without(ranges, others)) {
       while (parts.get(next).end() <= range.start()) {
         next++;
       }
@@ -155,7 +155,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   }
 
   private static void transfer(Map<Path, List<Part>> sources, Output output) throws IOException {
-    ByteBuffer buffer = Buffers.take();
+    ByteBuffer buffer = BufferPool.take();
     List<FileChannel> open = new ArrayList<>();
     try {
       PriorityQueue<Cursor> cursors =
@@ -195,6 +195,6 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
         in.close();
       }
     }
-    Buffers.giveBack(buffer);
+    BufferPool.giveBack(buffer);
   }
 }

@@ -1,11 +1,11 @@
 package dev.assetmanagerd.storage.place;
 
-import static dev.assetmanagerd.storage.place.LinkedBlobs.READ_ONLY;
+import static dev.assetmanagerd.storage.place.HardLinkPolicy.READ_ONLY;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.Reflink;
-import dev.assetmanagerd.storage.place.Copier.Copy;
+import dev.assetmanagerd.storage.place.FileCopier.Copy;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
 final class FileStager {
 
   private final Reflink reflink;
-  private final Copier copier;
-  private final FileAccess access;
+  private final FileCopier copier;
+  private final FileOwnerAndMode access;
   private final StagingDirectory staging;
   private final List<Unfinished> unfinished = new ArrayList<>();
 
@@ -44,7 +44,8 @@ final class FileStager {
    * @param access of the writable files
    * @param staging directory on the file system of the targets
    */
-  FileStager(Reflink reflink, Copier copier, FileAccess access, StagingDirectory staging) {
+  FileStager(
+      Reflink reflink, FileCopier copier, FileOwnerAndMode access, StagingDirectory staging) {
     this.reflink = reflink;
     this.copier = copier;
     this.access = access;
@@ -108,12 +109,12 @@ final class FileStager {
       throws IOException {
     // The owner of the directory may replace the file at any time, so it is held while it is
     // checked.
-    try (HeldPath held = present ? HeldPath.ofAny(target, name) : null) {
+    try (PathHandle held = present ? PathHandle.ofAny(target, name) : null) {
       Inode existing = held == null ? null : held.inode();
       if (existing != null && existing.isDirectory()) {
         throw new PlacementException(Reason.IN_THE_WAY, name, "is a directory", null);
       }
-      if (item.origin().isEmpty() && !Origins.of(existing).isEmpty()) {
+      if (item.origin().isEmpty() && !DiskOriginAttribute.of(existing).isEmpty()) {
         throw inTheWay(item, name, existing);
       }
       if (item.source() instanceof PlacementSource.OfBytes source) {
@@ -128,7 +129,7 @@ final class FileStager {
         return staged;
       }
       if (existing != null && !item.origin().isEmpty()) {
-        if (!Origins.of(existing).startsWith(item.origin())
+        if (!DiskOriginAttribute.of(existing).startsWith(item.origin())
             || !access.owner().map(existing::isOf).orElse(true)) {
           throw inTheWay(item, name, existing);
         }
@@ -145,7 +146,7 @@ final class FileStager {
 
   private static PlacementException inTheWay(
       PlacementItem item, Path name, @Nullable Inode existing) {
-    String found = Origins.of(existing);
+    String found = DiskOriginAttribute.of(existing);
     // Suggest deleting only this disk, because the directory may hold other volumes.
     if (item.source() instanceof PlacementSource.OfBlocks
         && !found.isEmpty()
@@ -174,7 +175,7 @@ final class FileStager {
       throws IOException {
     Path temp = staging.newFile();
     EmptyDiskFiles.write(blocks, temp);
-    Origins.put(temp, item.origin());
+    DiskOriginAttribute.put(temp, item.origin());
     handOver(temp, access.permissions(), access.owner());
     return new Staged(PlacementMethod.COPIED, temp, blocks.sizeBytes());
   }
@@ -203,7 +204,7 @@ final class FileStager {
     Copy copy = file.copy();
     checkSize(copy.source().path(), file.sizeBytes(), copy.file());
     if (file.item().mode() == PlacementMode.LINK && !file.moved()) {
-      LinkedBlobs.checkCopy(copy.source(), copy.file());
+      HardLinkPolicy.checkCopy(copy.source(), copy.file());
     }
     if (file.item().extendTo() > file.sizeBytes()) {
       try (RandomAccessFile extended = new RandomAccessFile(copy.file().toFile(), "rw")) {
@@ -211,7 +212,7 @@ final class FileStager {
       }
     }
     if (!file.item().origin().isEmpty()) {
-      Origins.putAndFlush(copy.file(), file.item().origin());
+      DiskOriginAttribute.putAndFlush(copy.file(), file.item().origin());
     } else if (!file.moved()) {
       stamp(copy, file.cloned() || wasReady, file.stamp());
     }
@@ -228,10 +229,10 @@ final class FileStager {
     if (!durable && !ReadyCopies.isLarge(copy.source())) {
       return;
     }
-    if (!durable && !copy.source().validStamps().contains(ContentStamp.read(copy.file()))) {
+    if (!durable && !copy.source().validStamps().contains(ContentIdAttribute.read(copy.file()))) {
       DurableFiles.syncFile(copy.file());
     }
-    ContentStamp.put(copy.file(), stamp);
+    ContentIdAttribute.put(copy.file(), stamp);
   }
 
   private static void checkSize(Path source, long sizeBytes, Path made) throws IOException {
@@ -257,10 +258,10 @@ final class FileStager {
     // The same blob may be secret in one asset and public in another. A VM that uses the public
     // asset can share the blob only if we know which user to grant access to.
     boolean secret =
-        SecretBlobs.isSecret(source)
+        PrivateBlobSharing.isSecret(source)
             && (item.secret() || access.owner().isPresent())
             && file.isBlob();
-    if (!file.movable() && (secret || LinkedBlobs.isLinkable(source))) {
+    if (!file.movable() && (secret || HardLinkPolicy.isLinkable(source))) {
       boolean needsGrant = secret && access.owner().isPresent();
       if (existing != null && existing.isSameAs(source) && (!needsGrant || grant(file.path()))) {
         return null;
@@ -271,7 +272,8 @@ final class FileStager {
         return new Made(PlacementMethod.LINKED, temp);
       }
     }
-    Set<PosixFilePermission> permissions = item.secret() ? SecretBlobs.OWNER_READS : READ_ONLY;
+    Set<PosixFilePermission> permissions =
+        item.secret() ? PrivateBlobSharing.OWNER_READS : READ_ONLY;
     if (existing != null
         && !existing.isSameAs(source)
         && existing.permissions().equals(permissions)
@@ -283,7 +285,7 @@ final class FileStager {
   }
 
   private boolean grant(Path link) throws IOException {
-    return SecretBlobs.grant(link, access.owner().orElseThrow().uid());
+    return PrivateBlobSharing.grant(link, access.owner().orElseThrow().uid());
   }
 
   private @Nullable Made stageOwn(
@@ -298,7 +300,7 @@ final class FileStager {
         item,
         file,
         source,
-        item.secret() ? SecretBlobs.OWNER_WRITES : access.permissions(),
+        item.secret() ? PrivateBlobSharing.OWNER_WRITES : access.permissions(),
         access.owner());
   }
 
@@ -321,7 +323,7 @@ final class FileStager {
       throws IOException {
     Path temp = staging.newFile();
     boolean writable = item.mode() == PlacementMode.COPY;
-    String stamp = ContentStamp.ofPlaced(file, writable); // before the blob can be replaced
+    String stamp = ContentIdAttribute.ofPlaced(file, writable); // before the blob can be replaced
     boolean cloned = reflink.tryClone(file.path(), temp);
     boolean moved = !cloned && file.movable() && tryMove(file.path(), temp);
     unfinished.add(
@@ -335,7 +337,9 @@ final class FileStager {
       throws IOException {
     boolean writable = item.mode() == PlacementMode.COPY;
     Set<PosixFilePermission> permissions =
-        item.secret() ? SecretBlobs.OWNER_WRITES : writable ? access.permissions() : READ_ONLY;
+        item.secret()
+            ? PrivateBlobSharing.OWNER_WRITES
+            : writable ? access.permissions() : READ_ONLY;
     if (existing != null
         && (writable
             ? isGuestsOwn(existing, permissions)
@@ -347,7 +351,7 @@ final class FileStager {
     }
     Path temp = Files.write(staging.newFile(), source.bytes(), StandardOpenOption.CREATE_NEW);
     if (!item.origin().isEmpty()) {
-      Origins.put(temp, item.origin());
+      DiskOriginAttribute.put(temp, item.origin());
     }
     handOver(temp, permissions, writable ? access.owner() : Optional.empty());
     return staged(new Made(PlacementMethod.COPIED, temp), source.bytes().length);
@@ -409,6 +413,6 @@ final class FileStager {
       throws IOException {
     return existing.isRegularFile()
         && existing.size() == source.size()
-        && ContentStamp.matches(existing.path(), file, writable);
+        && ContentIdAttribute.matches(existing.path(), file, writable);
   }
 }

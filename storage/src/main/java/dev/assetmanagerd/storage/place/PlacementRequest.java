@@ -41,8 +41,8 @@ final class PlacementRequest {
 
   private final AllowedRoots roots;
   private final Reflink reflink;
-  private final Copier copier;
-  private final FileAccess access;
+  private final FileCopier copier;
+  private final FileOwnerAndMode access;
   private final BooleanSupplier awaited;
   private final Consumer<VmFiles> confirm;
 
@@ -52,8 +52,8 @@ final class PlacementRequest {
   PlacementRequest(
       AllowedRoots roots,
       Reflink reflink,
-      Copier copier,
-      FileAccess access,
+      FileCopier copier,
+      FileOwnerAndMode access,
       BooleanSupplier awaited,
       Consumer<VmFiles> confirm) {
     this.confirm = confirm;
@@ -73,9 +73,9 @@ final class PlacementRequest {
   List<PlacedFile> run(Path directory, List<PlacementItem> items, FileTime abandonedBefore)
       throws IOException {
     boolean done = false;
-    try (HeldPaths held = new HeldPaths()) {
+    try (PathHandles held = new PathHandles()) {
       try {
-        HeldPath real = roots.enter(directory, held, created);
+        PathHandle real = roots.enter(directory, held, created);
         List<Staged> staged = place(real, directory, items, abandonedBefore);
         done = true;
         return result(directory, items, staged);
@@ -88,7 +88,7 @@ final class PlacementRequest {
   }
 
   private List<Staged> place(
-      HeldPath real, Path directory, List<PlacementItem> items, FileTime abandonedBefore)
+      PathHandle real, Path directory, List<PlacementItem> items, FileTime abandonedBefore)
       throws IOException {
     Set<String> before = present(real, items);
     if (!before.isEmpty()) {
@@ -111,7 +111,7 @@ final class PlacementRequest {
     return staged;
   }
 
-  private void publish(HeldPath real, List<PlacementItem> items, Map<String, Path> made)
+  private void publish(PathHandle real, List<PlacementItem> items, Map<String, Path> made)
       throws IOException {
     Map<String, Inode> added = new HashMap<>();
     for (var file : made.entrySet()) {
@@ -143,12 +143,13 @@ final class PlacementRequest {
     }
   }
 
-  private static void requireNoSet(HeldPath real, List<PlacementItem> items, String replaced)
+  private static void requireNoSet(PathHandle real, List<PlacementItem> items, String replaced)
       throws IOException {
-    try (HeldPath manifest = HeldPath.ofAny(real.path().resolve(Placement.MANIFEST), real.name())) {
+    try (PathHandle manifest =
+        PathHandle.ofAny(real.path().resolve(FilePlacer.MANIFEST), real.name())) {
       if (manifest != null
-          && !Origins.of(manifest.inode()).isEmpty()
-          && items.stream().noneMatch(item -> item.fileName().equals(Placement.MANIFEST))) {
+          && !DiskOriginAttribute.of(manifest.inode()).isEmpty()
+          && items.stream().noneMatch(item -> item.fileName().equals(FilePlacer.MANIFEST))) {
         throw new PlacementException(
             PlacementException.Reason.IN_THE_WAY,
             real.name().resolve(replaced),
@@ -162,13 +163,13 @@ final class PlacementRequest {
    * Lists which items and temporary files exist in a directory. One listing is cheaper than an
    * exception for each missing file.
    */
-  private static Set<String> present(HeldPath directory, List<PlacementItem> items)
+  private static Set<String> present(PathHandle directory, List<PlacementItem> items)
       throws IOException {
     Set<String> names = new HashSet<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory.path())) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
-        if (TargetNames.isTemp(file)
+        if (PlacedFileNames.isTemp(file)
             || items.stream().anyMatch(item -> item.fileName().equals(name))) {
           names.add(name);
         }

@@ -27,8 +27,8 @@ public sealed interface PlacementSource {
     }
 
     /**
-     * Returns the {@link ContentStamp} for copies of this file: its checksum, and the version of
-     * the file that they were made from. A restore may keep the inode and the modification time,
+     * Returns the {@link ContentIdAttribute} for copies of this file: its checksum, and the version
+     * of the file that they were made from. A restore may keep the inode and the modification time,
      * but not the change time. That is left out if the file has hard links, because each new link
      * changes it.
      */

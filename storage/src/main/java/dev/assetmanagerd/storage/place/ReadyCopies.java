@@ -24,11 +24,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Copies of large files that wait to be moved into a VM's directory, for file systems without
- * reflinks. They are in a {@linkplain CopyDirectory directory} of each root, so moving one takes no
- * time, whatever its size.
+ * reflinks. They are in a {@linkplain ReadyCopyDirectory directory} of each root, so moving one
+ * takes no time, whatever its size.
  *
- * <p>All large copies are made by {@link CopyJobs}, on threads of their own. If a caller gives up,
- * its copy is finished, and the next caller gets it. Each copy is given away once.
+ * <p>All large copies are made by {@link ReadyCopyJobs}, on threads of their own. If a caller gives
+ * up, its copy is finished, and the next caller gets it. Each copy is given away once.
  *
  * <p>A copy is checked against its checksum before it becomes available. A VM that already waits
  * for it gets it without that check, like any file that it copies itself. A copy is valid only as
@@ -50,9 +50,9 @@ public final class ReadyCopies implements AutoCloseable {
 
   private final AllowedRoots roots;
   private final Reflink reflink;
-  private final CopyJobs jobs;
+  private final ReadyCopyJobs jobs;
 
-  private final Map<Path, CopyDirectory> directories = new ConcurrentHashMap<>();
+  private final Map<Path, ReadyCopyDirectory> directories = new ConcurrentHashMap<>();
 
   /**
    * A finished copy that no VM has taken yet.
@@ -63,7 +63,7 @@ public final class ReadyCopies implements AutoCloseable {
   public record Ready(Path file, String content, Instant since) {}
 
   /**
-   * @param allowedRoots the same as those of the {@link Placement}
+   * @param allowedRoots the same as those of the {@link FilePlacer}
    */
   public ReadyCopies(List<Path> allowedRoots) {
     this(allowedRoots, Reflink.ofPlatform(), Threads.pool("image-copier", THREADS));
@@ -75,17 +75,17 @@ public final class ReadyCopies implements AutoCloseable {
   ReadyCopies(List<Path> allowedRoots, Reflink reflink, ExecutorService threads) {
     this.reflink = reflink;
     this.roots = new AllowedRoots(allowedRoots);
-    this.jobs = new CopyJobs(threads);
+    this.jobs = new ReadyCopyJobs(threads);
   }
 
-  CopyJobs jobs() {
+  ReadyCopyJobs jobs() {
     return jobs;
   }
 
   /** Finds the copies of an earlier process, and deletes those that it left unfinished. */
   public void start() {
     for (Path root : roots.all()) {
-      if (CopyDirectory.isIn(root)) {
+      if (ReadyCopyDirectory.isIn(root)) {
         try {
           var unused = directoryOf(root);
         } catch (IOException e) {
@@ -95,17 +95,17 @@ public final class ReadyCopies implements AutoCloseable {
     }
   }
 
-  CopyDirectory directoryOf(Path target) throws IOException {
+  ReadyCopyDirectory directoryOf(Path target) throws IOException {
     Path root = roots.rootOf(target);
     synchronized (root) { // a disk that hangs holds up no other root
-      CopyDirectory directory = directories.get(root);
+      ReadyCopyDirectory directory = directories.get(root);
       if (directory != null && directory.isGone()) {
         directories.remove(root);
         directory.close();
         directory = null;
       }
       if (directory == null) {
-        directory = CopyDirectory.open(root);
+        directory = ReadyCopyDirectory.open(root);
         directories.put(root, directory);
       }
       return directory;
@@ -164,7 +164,7 @@ public final class ReadyCopies implements AutoCloseable {
     if (!hasData(source, MIN_BYTES)) {
       return;
     }
-    CopyDirectory directory = directoryOf(target.normalize());
+    ReadyCopyDirectory directory = directoryOf(target.normalize());
     if ((Files.exists(target) && !directory.isOnDiskOf(target))
         || directory.canClone(reflink, source.path())) {
       return;
@@ -173,7 +173,7 @@ public final class ReadyCopies implements AutoCloseable {
     directory.deleteStale();
     // Copies may disappear as fast as they are made, so one call makes a limited number.
     for (int made = 0;
-        made < count && wanted.getAsBoolean() && directory.hasRoomAhead(bytes);
+        made < count && wanted.getAsBoolean() && directory.hasSpaceForReadyCopy(bytes);
         made++) {
       if (!jobs.makeAhead(
           directory, source, sparseDigest, count - directory.count(source), wanted)) {
@@ -185,7 +185,7 @@ public final class ReadyCopies implements AutoCloseable {
   /** Counts the valid ready copies of a file. */
   public int count(PlacementSource.OfFile source) {
     int count = 0;
-    for (CopyDirectory directory : directories.values()) {
+    for (ReadyCopyDirectory directory : directories.values()) {
       try {
         count += directory.isGone() ? 0 : directory.count(source);
       } catch (IOException e) {
@@ -197,7 +197,7 @@ public final class ReadyCopies implements AutoCloseable {
 
   /** Deletes the copies that have changed, and those whose blob is gone or was replaced. */
   public void deleteStale() {
-    inEachDirectory("check the copies of images", CopyDirectory::deleteStale);
+    inEachDirectory("check the copies of images", ReadyCopyDirectory::deleteStale);
   }
 
   /** Returns the number of copies that requests wait for now. */
@@ -260,12 +260,12 @@ public final class ReadyCopies implements AutoCloseable {
   }
 
   private interface DirectoryTask {
-    void run(CopyDirectory directory) throws IOException;
+    void run(ReadyCopyDirectory directory) throws IOException;
   }
 
   /** A failure in one directory is only logged, so that the others are still served. */
   private void inEachDirectory(String what, DirectoryTask task) {
-    for (CopyDirectory directory : directories.values()) {
+    for (ReadyCopyDirectory directory : directories.values()) {
       try {
         if (!directory.isGone()) {
           task.run(directory);
@@ -280,6 +280,6 @@ public final class ReadyCopies implements AutoCloseable {
   @Override
   public void close() {
     jobs.close();
-    directories.values().forEach(CopyDirectory::close);
+    directories.values().forEach(ReadyCopyDirectory::close);
   }
 }

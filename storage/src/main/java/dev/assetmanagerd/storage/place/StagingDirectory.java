@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
  * The directory in which the files of one request are created. It is beside their targets, on the
  * same file system, and only this process's user and root can enter it. So nobody else can put a
  * link where a file is about to be chowned or chmodded. The owner of the directory around it
- * (perhaps a guest's user) can replace it. So it is {@linkplain HeldPath held} and never looked up
- * by name again, and it is only used if it belongs to this user. It is created when it is first
+ * (perhaps a guest's user) can replace it. So it is {@linkplain PathHandle held} and never looked
+ * up by name again, and it is only used if it belongs to this user. It is created when it is first
  * needed. Not thread-safe.
  */
 final class StagingDirectory implements AutoCloseable {
@@ -39,14 +39,14 @@ final class StagingDirectory implements AutoCloseable {
   private static final Executor CLOSER = Threads.pool("staging-closer", 1);
 
   private final Path directory;
-  private @Nullable HeldPath held;
+  private @Nullable PathHandle held;
   private int files;
 
   /**
    * @param parent existing directory on the file system of the targets
    */
   StagingDirectory(Path parent) {
-    this.directory = TargetNames.temp(parent);
+    this.directory = PlacedFileNames.temp(parent);
   }
 
   /**
@@ -54,7 +54,7 @@ final class StagingDirectory implements AutoCloseable {
    * closed, even if others rename the directory.
    */
   Path newFile() throws IOException {
-    HeldPath ours = held;
+    PathHandle ours = held;
     if (ours == null) {
       ours = make();
       held = ours;
@@ -62,7 +62,7 @@ final class StagingDirectory implements AutoCloseable {
     return ours.path().resolve("file-" + files++);
   }
 
-  private HeldPath make() throws IOException {
+  private PathHandle make() throws IOException {
     Files.createDirectory(directory, PosixFilePermissions.asFileAttribute(OURS_ALONE));
     try {
       return hold();
@@ -72,8 +72,8 @@ final class StagingDirectory implements AutoCloseable {
     }
   }
 
-  private HeldPath hold() throws IOException {
-    HeldPath found = HeldPath.of(directory, directory);
+  private PathHandle hold() throws IOException {
+    PathHandle found = PathHandle.of(directory, directory);
     boolean ours = false;
     try {
       Inode inode = found.inode();
@@ -99,7 +99,7 @@ final class StagingDirectory implements AutoCloseable {
   /** Removes the directory with its files. If that fails, a later request removes it. */
   @Override
   public void close() {
-    HeldPath ours = held;
+    PathHandle ours = held;
     if (ours == null) {
       return;
     }
@@ -114,7 +114,7 @@ final class StagingDirectory implements AutoCloseable {
   }
 
   /** Empties the directory through its descriptor, which works even if it was renamed. */
-  private static void removeFilesOf(HeldPath ours) {
+  private static void removeFilesOf(PathHandle ours) {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(ours.path())) {
       for (Path file : files) {
         Files.deleteIfExists(file);
@@ -130,7 +130,7 @@ final class StagingDirectory implements AutoCloseable {
    * @param abandonedBefore files that have not changed since belong to a dead process
    */
   static void sweep(Path parent, FileTime abandonedBefore) {
-    try (DirectoryStream<Path> temps = Files.newDirectoryStream(parent, TargetNames::isTemp)) {
+    try (DirectoryStream<Path> temps = Files.newDirectoryStream(parent, PlacedFileNames::isTemp)) {
       for (Path temp : temps) {
         if (lastChange(temp).compareTo(abandonedBefore) < 0) {
           removeLogged(temp);
@@ -207,7 +207,7 @@ final class StagingDirectory implements AutoCloseable {
       for (Path file : inside) {
         if (!Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
           inside.deleteFile(file.getFileName());
-        } else if (outer && TargetNames.isTemp(file)) { // the staging directory of a warm-up
+        } else if (outer && PlacedFileNames.isTemp(file)) { // the staging directory of a warm-up
           removeFilesIn(inside, file.getFileName(), false);
           inside.deleteDirectory(file.getFileName());
         }

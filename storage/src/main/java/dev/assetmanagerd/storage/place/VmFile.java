@@ -2,9 +2,8 @@ package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
-import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.Ext4Options;
-import dev.assetmanagerd.storage.file.Extents;
+import dev.assetmanagerd.storage.file.FileExtents;
 import dev.assetmanagerd.storage.file.LibC;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.Reflink;
@@ -12,6 +11,7 @@ import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.file.ZeroBlockSplitter;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
 import java.io.EOFException;
 import java.io.IOException;
@@ -43,14 +43,14 @@ public final class VmFile {
   private static final int F_WRLCK = 1;
   private static final int SIGURG = 23;
 
-  private final HeldPath held;
+  private final PathHandle held;
   private final Inode inode;
 
   private @Nullable List<Data> data;
   private boolean exactHoles;
   private boolean mayHaveAddedZeros;
 
-  VmFile(HeldPath held, Inode inode) {
+  VmFile(PathHandle held, Inode inode) {
     this.held = held;
     this.inode = inode;
   }
@@ -90,7 +90,7 @@ public final class VmFile {
         held.path(),
         0,
         end,
-        new BlockSink() {
+        new ZeroBlockSplitter() {
           @Override
           protected void dataBlock(ByteBuffer block) {
             bytes.addAndGet(block.remaining());
@@ -108,7 +108,7 @@ public final class VmFile {
 
   /** Whether a prepare created this file as the VM's private, writable disk. */
   public boolean isOwnDisk() {
-    return !Origins.of(inode).isEmpty() && isWritable();
+    return !DiskOriginAttribute.of(inode).isEmpty() && isWritable();
   }
 
   int uid() {
@@ -152,7 +152,7 @@ public final class VmFile {
     data = SparseFiles.findExactData(held.path());
     // Preallocated pages count as data once somebody has read them. XFS also preallocates around
     // a write to a cloned block, and lists no extent for that.
-    if (!Extents.areWritten(held.path(), data)) {
+    if (!FileExtents.areWritten(held.path(), data)) {
       PageCache.drop(held.path());
       data = SparseFiles.findExactData(held.path());
     }
@@ -183,7 +183,7 @@ public final class VmFile {
   /** If all its gaps were small, a preallocation has become one range at the start of the file. */
   private boolean seemsPreallocated() throws IOException {
     Data first = data().get(0);
-    return Extents.hasUnwritten(held.path())
+    return FileExtents.hasUnwritten(held.path())
         || (first.start() == 0
             && first.end() > SparseFiles.BLOCK_BYTES
             && nonZeroBytes(first.end()) < first.end());
@@ -194,7 +194,7 @@ public final class VmFile {
    * possible.
    */
   public boolean linkTo(Path target) {
-    return (LinkedBlobs.isLinkable(inode) || SecretBlobs.isSecret(inode)) && link(target);
+    return (HardLinkPolicy.isLinkable(inode) || PrivateBlobSharing.isSecret(inode)) && link(target);
   }
 
   private boolean link(Path target) {
@@ -227,9 +227,9 @@ public final class VmFile {
   /** Creates a copy without zeros that only this process's user can read, and returns its CRC. */
   @CanIgnoreReturnValue
   public int copyTo(Path target) throws IOException {
-    Files.createFile(target, PosixFilePermissions.asFileAttribute(SecretBlobs.OWNER_WRITES));
+    Files.createFile(target, PosixFilePermissions.asFileAttribute(PrivateBlobSharing.OWNER_WRITES));
     try {
-      int copied = Diffs.copy(held.path(), data(), target, sizeBytes());
+      int copied = DiffRanges.copy(held.path(), data(), target, sizeBytes());
       // Writes through a mapping may leave the file's times unchanged, so it is read again.
       if (crc() != copied) {
         throw changed();
@@ -247,7 +247,7 @@ public final class VmFile {
 
   /** Estimates how many ranges {@link #data} will return, without allocating them. */
   public long extents() {
-    return Extents.count(held.path());
+    return FileExtents.count(held.path());
   }
 
   /**

@@ -28,13 +28,13 @@ import java.util.stream.Stream;
 public final class VmFiles implements AutoCloseable {
   public static final int MAX_LISTED = 256;
 
-  private final HeldPaths held = new HeldPaths();
-  private final HeldPath directory;
+  private final PathHandles held = new PathHandles();
+  private final PathHandle directory;
   private final Map<String, Path> staged;
   private final Map<String, VmFile> opened = new HashMap<>();
 
   /** Views a directory as if the staged files were already in place. The caller keeps it open. */
-  VmFiles(HeldPath directory, Map<String, Path> staged) {
+  VmFiles(PathHandle directory, Map<String, Path> staged) {
     this.directory = directory;
     this.staged = staged;
   }
@@ -77,13 +77,13 @@ public final class VmFiles implements AutoCloseable {
    * Lists a subdirectory. Returns nothing for any other kind of entry, including a symbolic link.
    */
   public List<String> namesIn(String name) throws IOException {
-    try (HeldPath entry =
-        HeldPath.ofAny(directory.path().resolve(name), directory.name().resolve(name))) {
+    try (PathHandle entry =
+        PathHandle.ofAny(directory.path().resolve(name), directory.name().resolve(name))) {
       return entry != null && entry.inode().isDirectory() ? list(entry) : List.of();
     }
   }
 
-  private static List<String> list(HeldPath directory) throws IOException {
+  private static List<String> list(PathHandle directory) throws IOException {
     try (Stream<Path> files = Files.list(directory.path())) {
       return files
           .limit(MAX_LISTED)
@@ -98,7 +98,7 @@ public final class VmFiles implements AutoCloseable {
   /**
    * Identifies a file by its kernel handle if possible, because ext4 reuses inode numbers at once.
    */
-  static String identity(HeldPath file) throws IOException {
+  static String identity(PathHandle file) throws IOException {
     // struct file_handle has a length, a type and up to 128 bytes.
     byte[] handle = new byte[8 + 128];
     ByteBuffer fields = ByteBuffer.wrap(handle).order(ByteOrder.nativeOrder()).putInt(128);
@@ -122,7 +122,7 @@ public final class VmFiles implements AutoCloseable {
 
   /** Deletes an entry, without following symbolic links. */
   public void delete(String name) throws IOException {
-    TargetNames.checkName(name);
+    PlacedFileNames.checkName(name);
     opened.remove(name);
     Files.deleteIfExists(directory.path().resolve(name));
   }
@@ -178,9 +178,9 @@ public final class VmFiles implements AutoCloseable {
   }
 
   private VmFile open(String name) throws IOException {
-    TargetNames.checkName(name);
+    PlacedFileNames.checkName(name);
     Path path = staged.getOrDefault(name, directory.path().resolve(name));
-    HeldPath file = held.add(HeldPath.of(path, directory.name().resolve(name)));
+    PathHandle file = held.add(PathHandle.of(path, directory.name().resolve(name)));
     Inode inode = file.inode();
     if (!inode.isRegularFile()) {
       throw new PlacementException(Reason.IN_THE_WAY, file.name(), "is not a regular file", null);

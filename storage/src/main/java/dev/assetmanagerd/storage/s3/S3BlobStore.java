@@ -1,18 +1,18 @@
 package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.storage.blob.BlobCompanion;
-import dev.assetmanagerd.storage.blob.BlobIndexes;
-import dev.assetmanagerd.storage.blob.BlobParts;
+import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.BlockIndexStore;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.StagingArea;
-import dev.assetmanagerd.storage.blob.StoreFiles;
-import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.storage.file.IoRunner;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -52,7 +52,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   private final S3Probe.Findings findings;
   private final boolean attesting;
 
-  private final S3BlobParts parts;
+  private final S3UploadPartStore parts;
   private final S3DirectUploads direct;
 
   private S3BlobStore(
@@ -77,7 +77,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
             ? calls
             : new S3Calls(calls.client(), calls.options().withMd5());
     this.uploads = new S3Upload(calls, forParts, objects, findings.conditional());
-    this.parts = new S3BlobParts(calls, objects, keys, uploads);
+    this.parts = new S3UploadPartStore(calls, objects, keys, uploads);
     this.direct = new S3DirectUploads(calls, objects, keys, resources, attesting);
   }
 
@@ -129,7 +129,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   /** Returns the parts of uploads, which are kept in the same bucket. */
-  public BlobParts parts() {
+  public UploadPartStore parts() {
     return parts;
   }
 
@@ -154,13 +154,14 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   @Override
-  public BlobIndexes indexes() {
-    return new S3Indexes(calls, objects, uploads, keys.key(BlobIndexes.DIRECTORY + "/"));
+  public BlockIndexStore indexes() {
+    return new S3BlockIndexStore(
+        calls, objects, uploads, keys.key(BlockIndexStore.DIRECTORY + "/"));
   }
 
   @Override
-  public StoreFiles files() {
-    return new S3StoreFiles(calls, objects, keys);
+  public StoreMetadataFiles files() {
+    return new S3MetadataFiles(calls, objects, keys);
   }
 
   @Override
@@ -169,8 +170,8 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   @Override
-  public IoSteps steps() {
-    return new SpoolSteps(staging.directory());
+  public IoRunner steps() {
+    return new SpoolIoRunner(staging.directory());
   }
 
   @Override
@@ -237,7 +238,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   @Override
   public boolean delete(String location) throws IOException {
     String relative = keys.location(location);
-    if (BlobCompanion.isCompanion(relative)) {
+    if (BlobSidecar.isCompanion(relative)) {
       throw new InvalidLocationException(
           location, "is a companion object; delete its blob instead");
     }
@@ -245,7 +246,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
       objects.delete(keys.key(relative));
       return true;
     }
-    Optional<ObjectHead> head = objects.head(keys.key(relative));
+    Optional<S3ObjectMetadata> head = objects.head(keys.key(relative));
     Optional<Sha256> digest = Sha256.ofLocation(relative);
     if (digest.isPresent()
         && head.isPresent()
@@ -254,7 +255,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     }
     // Delete the sidecar file first. After an interruption, the blob still exists and the deletion
     // can be repeated.
-    objects.delete(keys.key(BlobCompanion.locationOf(relative)));
+    objects.delete(keys.key(BlobSidecar.locationOf(relative)));
     objects.delete(keys.key(relative));
     return head.isPresent();
   }
@@ -264,12 +265,12 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
    * does not prevent that, because a damaged object keeps the ETag of the right bytes.
    */
   @Override
-  public boolean canSetAside() {
+  public boolean canQuarantine() {
     return false;
   }
 
   @Override
-  public boolean setAside(BlobStat wrong) {
+  public boolean quarantine(BlobStat wrong) {
     return false;
   }
 
@@ -293,7 +294,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
 
   /** Deletes the leftovers in the bucket. */
   int deleteLeftovers(Duration olderThan) throws IOException {
-    return new S3Leftovers(calls, objects, keys).delete(olderThan);
+    return new S3LeftoverCleaner(calls, objects, keys).delete(olderThan);
   }
 
   /** Closes all connections. Channels that are still open fail. */
@@ -319,7 +320,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
                 new BlobStat(
                     location,
                     size == null ? 0 : size,
-                    ObjectHead.inSeconds(object.lastModified())));
+                    S3ObjectMetadata.inSeconds(object.lastModified())));
   }
 
   private static StagingArea openSpool(S3Options options) throws BlobStoreUnavailableException {

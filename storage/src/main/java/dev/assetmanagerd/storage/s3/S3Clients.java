@@ -70,7 +70,7 @@ final class S3Clients {
       S3Options options,
       AwsCredentialsProvider credentials,
       SdkAsyncHttpClient http,
-      S3Retries retries) {
+      S3RetryCounter retries) {
     S3AsyncClientBuilder builder =
         S3AsyncClient.builder()
             .httpClient(http)
@@ -86,7 +86,7 @@ final class S3Clients {
                 config ->
                     config
                         .retryStrategy(
-                            new WaitingOutSlowDown(
+                            new ThrottlingRetryStrategy(
                                 retries().toBuilder()
                                     .retryOnException(S3Clients::isDamaged)
                                     .build(),

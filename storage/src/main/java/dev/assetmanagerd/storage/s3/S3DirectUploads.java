@@ -53,10 +53,10 @@ final class S3DirectUploads implements DirectUploads {
   /** Parts cost another copy inside the store, which a small file does not make up for. */
   private static final long MIN_PARTED_BYTES = 32 << 20;
 
-  private static final PartLimits PARTS =
-      new PartLimits(ParallelRequests.PER_TRANSFER, S3Options.MIN_PART_BYTES, MAX_BYTES);
+  private static final MultipartLimits PARTS =
+      new MultipartLimits(ParallelRequests.PER_TRANSFER, S3Options.MIN_PART_BYTES, MAX_BYTES);
 
-  private final PartedUpload multipart;
+  private final S3MultipartUpload multipart;
   private final S3Calls calls;
   private final S3Objects objects;
   private final S3Keys keys;
@@ -72,7 +72,7 @@ final class S3DirectUploads implements DirectUploads {
     this.attesting = attesting;
     this.credentials = resources.credentials();
     // Checksums of parts would say nothing about the file's SHA-256, which is verified afterwards.
-    this.multipart = new PartedUpload(new S3Calls(calls.client(), calls.options().withMd5()));
+    this.multipart = new S3MultipartUpload(new S3Calls(calls.client(), calls.options().withMd5()));
     this.calls = calls;
     this.objects = objects;
     this.keys = keys;
@@ -229,7 +229,7 @@ final class S3DirectUploads implements DirectUploads {
   /** The location in the result is the object's ETag. */
   @Override
   public Optional<BlobStat> stat(String uploadId) throws IOException {
-    Optional<ObjectHead> single = objects.headInBucket(keys.directKey(uploadId));
+    Optional<S3ObjectMetadata> single = objects.headInBucket(keys.directKey(uploadId));
     return single.isPresent()
         ? single.map(head -> head.stat(head.etag(), attesting))
         : objects.head(keys.joinedKey(uploadId)).map(head -> head.stat(head.etag(), false));
@@ -248,7 +248,7 @@ final class S3DirectUploads implements DirectUploads {
     try {
       String source = objects.headInBucket(direct).isPresent() ? direct : keys.joinedKey(uploadId);
       copy(uploadId, source, found.location(), key, found.sizeBytes());
-      ObjectHead head = copied(key, found.sizeBytes());
+      S3ObjectMetadata head = copied(key, found.sizeBytes());
       done = true;
       return new TakenObject(uploadId, key, head.stat(head.etag(), attesting), true);
     } finally {
@@ -312,7 +312,7 @@ final class S3DirectUploads implements DirectUploads {
         return;
       }
       copy(uploadId, key, stat.location(), target, stat.sizeBytes());
-      ObjectHead copied = copied(target, stat.sizeBytes());
+      S3ObjectMetadata copied = copied(target, stat.sizeBytes());
       if (!copied.mayBe(digest, stat.sizeBytes())) {
         objects.deleteVersion(target, copied.etag());
         throw new IOException(
@@ -328,8 +328,8 @@ final class S3DirectUploads implements DirectUploads {
     }
   }
 
-  private ObjectHead copied(String key, long sizeBytes) throws IOException {
-    ObjectHead copied =
+  private S3ObjectMetadata copied(String key, long sizeBytes) throws IOException {
+    S3ObjectMetadata copied =
         objects
             .head(key)
             .orElseThrow(() -> new IOException(key + " disappeared after it was copied"));

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.storage.blob.LocationSyntax;
+import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -84,7 +84,7 @@ public final class S3Files implements AutoCloseable {
   }
 
   private String key(String name) {
-    return calls.options().prefix() + LocationSyntax.requirePlainName(name);
+    return calls.options().prefix() + BlobLocationSyntax.requirePlainName(name);
   }
 
   /** Closes all connections. Channels that are still open fail. */

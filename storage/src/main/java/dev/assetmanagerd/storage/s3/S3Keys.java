@@ -1,9 +1,9 @@
 package dev.assetmanagerd.storage.s3;
 
-import static dev.assetmanagerd.storage.blob.LocationSyntax.requireUlid;
+import static dev.assetmanagerd.storage.blob.BlobLocationSyntax.requireUlid;
 
+import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
-import dev.assetmanagerd.storage.blob.LocationSyntax;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.Optional;
 import java.util.UUID;
@@ -41,7 +41,7 @@ final class S3Keys {
       }
       location = given.substring(root.length());
     }
-    LocationSyntax.check(location);
+    BlobLocationSyntax.check(location);
     return location;
   }
 
@@ -87,7 +87,7 @@ final class S3Keys {
         .map(name -> name.substring(UPLOADS.length()))
         .filter(name -> name.indexOf('/') > 0)
         .map(name -> name.substring(0, name.indexOf('/')))
-        .filter(LocationSyntax::isUlid);
+        .filter(BlobLocationSyntax::isUlid);
   }
 
   /** Returns whether only this program uses such a key. */

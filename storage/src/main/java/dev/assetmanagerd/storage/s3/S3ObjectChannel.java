@@ -47,7 +47,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
   private @Nullable String etag;
   private @Nullable ByteBuffer piece;
   private boolean ended;
-  private volatile @Nullable BodyQueue body;
+  private volatile @Nullable ResponseBodyQueue body;
   private volatile boolean open = true;
 
   private S3ObjectChannel(S3Calls calls, String key, long offset, long end) {
@@ -172,7 +172,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
   }
 
   private @Nullable ByteBuffer takePiece(long deadline) throws IOException {
-    BodyQueue queue = body;
+    ResponseBodyQueue queue = body;
     if (queue == null) {
       throw new IOException("not connected");
     }
@@ -210,7 +210,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
               limit,
               calls.client().getObject(request(limit), AsyncResponseTransformer.toPublisher()),
               S3ObjectChannel::discard);
-      BodyQueue queue = new BodyQueue();
+      ResponseBodyQueue queue = new ResponseBodyQueue();
       answer.subscribe(queue);
       accept(answer.response(), queue);
     } catch (IOException e) {
@@ -229,7 +229,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
 
   /** Ends the transfer of an unwanted body, which would otherwise keep its connection. */
   private static void discard(ResponsePublisher<GetObjectResponse> unwanted) {
-    BodyQueue queue = new BodyQueue();
+    ResponseBodyQueue queue = new ResponseBodyQueue();
     queue.cancel();
     unwanted.subscribe(queue);
   }
@@ -251,7 +251,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
     return request.build();
   }
 
-  private void accept(GetObjectResponse answer, BodyQueue queue) throws IOException {
+  private void accept(GetObjectResponse answer, ResponseBodyQueue queue) throws IOException {
     boolean partial = end >= 0 || position > 0;
     String range = answer.contentRange();
     if (partial && (range == null || !range.startsWith("bytes " + position + "-"))) {
@@ -269,7 +269,7 @@ final class S3ObjectChannel implements ReadableByteChannel {
   }
 
   private void disconnect() {
-    BodyQueue queue = body;
+    ResponseBodyQueue queue = body;
     if (queue != null) {
       queue.cancel();
     }

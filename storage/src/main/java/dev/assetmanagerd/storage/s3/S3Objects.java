@@ -44,8 +44,8 @@ final class S3Objects {
    * Reads an object's metadata. If there is none, this also checks the bucket, because the response
    * does not tell which of the two is missing.
    */
-  Optional<ObjectHead> head(String key) throws IOException {
-    Optional<ObjectHead> head = headInBucket(key);
+  Optional<S3ObjectMetadata> head(String key) throws IOException {
+    Optional<S3ObjectMetadata> head = headInBucket(key);
     if (head.isEmpty()) {
       headBucket();
     }
@@ -56,7 +56,7 @@ final class S3Objects {
    * Like {@link #head}, without checking the bucket. For callers whose next request fails if the
    * bucket is missing.
    */
-  Optional<ObjectHead> headInBucket(String key) throws IOException {
+  Optional<S3ObjectMetadata> headInBucket(String key) throws IOException {
     HeadObjectRequest.Builder request =
         HeadObjectRequest.builder()
             .bucket(calls.options().bucket())
@@ -67,7 +67,7 @@ final class S3Objects {
     }
     try {
       return Optional.of(
-          ObjectHead.of(
+          S3ObjectMetadata.of(
               calls.await("checking " + key, 0, calls.client().headObject(request.build()))));
     } catch (IOException e) {
       if (S3Errors.hasStatus(e, HTTP_NOT_FOUND)) {
@@ -162,7 +162,7 @@ final class S3Objects {
   }
 
   /** Reads an object, and returns whether it has this digest. */
-  boolean hasBytes(String key, ObjectHead head, Sha256 digest) throws IOException {
+  boolean hasBytes(String key, S3ObjectMetadata head, Sha256 digest) throws IOException {
     try (ReadableByteChannel bytes =
         S3ObjectChannel.openWhole(calls, key, head.etag(), head.sizeBytes())) {
       return Hashing.sha256(bytes).digest().equals(digest);
@@ -174,7 +174,7 @@ final class S3Objects {
    * reporting the old digest of bytes that were damaged. That takes no longer than uploading it
    * again, and does not disturb others who read it.
    */
-  boolean isUndamaged(String key, ObjectHead head, Sha256 digest) {
+  boolean isUndamaged(String key, S3ObjectMetadata head, Sha256 digest) {
     try {
       boolean right = hasBytes(key, head, digest);
       if (!right) {

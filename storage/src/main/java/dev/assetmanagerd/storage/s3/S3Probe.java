@@ -6,7 +6,7 @@ import static java.net.HttpURLConnection.HTTP_PRECON_FAILED;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -74,7 +74,7 @@ final class S3Probe {
       requireSameBytes(key);
       if (calls.options().checksums() == S3Checksums.WHEN_REQUIRED) {
         lacks.add("SHA-256");
-      } else if (objects.head(key).flatMap(ObjectHead::digest).isEmpty()) {
+      } else if (objects.head(key).flatMap(S3ObjectMetadata::digest).isEmpty()) {
         lacks.add("SHA-256 in HEAD");
       }
       boolean ifAbsent = isConditional();
@@ -119,7 +119,7 @@ final class S3Probe {
 
   private Parts putInParts(S3Calls adapted, boolean ifAbsent) throws IOException {
     try {
-      new PartedUpload(adapted).putOnePart(secondKey, content, ifAbsent);
+      new S3MultipartUpload(adapted).putOnePart(secondKey, content, ifAbsent);
       return new Parts(adapted.options().checksums(), ifAbsent);
     } catch (IOException e) {
       if (ifAbsent && S3Errors.isUnsupported(e)) {
@@ -133,7 +133,11 @@ final class S3Probe {
   private boolean isCopying(S3Calls copying) throws IOException {
     try {
       new S3Objects(copying)
-          .copy(key, objects.head(key).map(ObjectHead::etag).orElse(""), secondKey, CONTENT_BYTES);
+          .copy(
+              key,
+              objects.head(key).map(S3ObjectMetadata::etag).orElse(""),
+              secondKey,
+              CONTENT_BYTES);
     } catch (IOException e) {
       if (S3Errors.isSilence(e)
           || (S3Errors.isUnsupported(e)
@@ -225,7 +229,7 @@ final class S3Probe {
             .overrideConfiguration(calls.within(0));
     return calls.options().checksums() == S3Checksums.WHEN_SUPPORTED
         ? request.checksumSHA256(Base64.getEncoder().encodeToString(digest().bytes()))
-        : request.contentMD5(PartDigests.md5(content));
+        : request.contentMD5(MultipartDigests.md5(content));
   }
 
   private CompletableFuture<PutObjectResponse> put(PutObjectRequest.Builder request, byte[] bytes) {
@@ -233,7 +237,7 @@ final class S3Probe {
   }
 
   private Sha256 digest() {
-    var sha256 = Digests.newSha256();
+    var sha256 = StreamDigester.newSha256();
     sha256.update(content);
     return Hashing.finish(sha256);
   }

@@ -9,7 +9,7 @@ import software.amazon.awssdk.utils.SdkAutoCloseable;
 /** The SDK's objects that a store uses. */
 record S3Resources(
     S3AsyncClient client,
-    S3Retries retries,
+    S3RetryCounter retries,
     SdkAsyncHttpClient http,
     S3Presigner presigner,
     AwsCredentialsProvider credentials)
@@ -18,7 +18,7 @@ record S3Resources(
   static S3Resources open(S3Options options) {
     AwsCredentialsProvider credentials = S3Clients.credentials(options.credentials());
     SdkAsyncHttpClient http = S3Clients.http(options);
-    S3Retries retries = new S3Retries();
+    S3RetryCounter retries = new S3RetryCounter();
     return new S3Resources(
         S3Clients.client(options, credentials, http, retries),
         retries,

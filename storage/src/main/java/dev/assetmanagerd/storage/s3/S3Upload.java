@@ -56,7 +56,7 @@ final class S3Upload {
 
   private final S3Calls calls;
   private final S3Objects objects;
-  private final PartedUpload multipart;
+  private final S3MultipartUpload multipart;
   private final boolean conditional;
 
   /**
@@ -67,7 +67,7 @@ final class S3Upload {
     this.calls = calls;
 
     this.objects = objects;
-    this.multipart = new PartedUpload(parts);
+    this.multipart = new S3MultipartUpload(parts);
     this.conditional = conditional;
   }
 
@@ -75,7 +75,7 @@ final class S3Upload {
    * Uploads the file. An existing object of the right size is left unchanged, unless it is damaged.
    */
   void put(String key, Source source) throws IOException {
-    Optional<ObjectHead> existing = objects.headInBucket(key);
+    Optional<S3ObjectMetadata> existing = objects.headInBucket(key);
     boolean wrong =
         isWhole(existing, source) && !objects.isUndamaged(key, existing.get(), source.digest());
     for (int round = 1; wrong || !isWhole(existing, source); round++) {
@@ -152,12 +152,12 @@ final class S3Upload {
     AsyncRequestBody body =
         source.sizeBytes() == 0
             ? AsyncRequestBody.empty()
-            : PartedUpload.body(source, 0, source.sizeBytes());
+            : S3MultipartUpload.body(source, 0, source.sizeBytes());
     calls.await("putting " + key, bytesInFlight, calls.client().putObject(request.build(), body));
   }
 
   /** Deletes the object if the store has stored wrong bytes, so that nobody uses it. */
-  private void check(String key, ObjectHead head, Source source, Optional<String> composite)
+  private void check(String key, S3ObjectMetadata head, Source source, Optional<String> composite)
       throws IOException {
     String found = null;
     if (head.sizeBytes() != source.sizeBytes()) {
@@ -190,13 +190,13 @@ final class S3Upload {
   }
 
   /** Whether the object exists, and its reported size and digest do not contradict the source. */
-  private static boolean isWhole(Optional<ObjectHead> head, Source source) {
+  private static boolean isWhole(Optional<S3ObjectMetadata> head, Source source) {
     return head.filter(found -> found.mayBe(source.digest(), source.sizeBytes())).isPresent();
   }
 
   private static String md5(Source source) throws IOException {
     try (FileChannel file = FileChannel.open(source.file(), StandardOpenOption.READ)) {
-      PartDigests digests = new PartDigests(file, S3Checksums.WHEN_REQUIRED, List.of());
+      MultipartDigests digests = new MultipartDigests(file, S3Checksums.WHEN_REQUIRED, List.of());
       String md5 = digests.next(source.sizeBytes());
       requireSame(digests.whole(), source);
       return md5;

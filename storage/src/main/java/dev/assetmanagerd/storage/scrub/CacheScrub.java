@@ -32,7 +32,7 @@ public final class CacheScrub {
 
   private final BlobCache cache;
   private final Refetch refetch;
-  private final ScrubRate rate;
+  private final ScrubRateLimiter rate;
   private final ScrubCounters counters;
   private final InstantSource clock;
   private final Duration interval;
@@ -44,7 +44,7 @@ public final class CacheScrub {
   public CacheScrub(
       BlobCache cache,
       Refetch refetch,
-      ScrubRate rate,
+      ScrubRateLimiter rate,
       ScrubCounters counters,
       InstantSource clock,
       Duration interval) {
@@ -70,7 +70,7 @@ public final class CacheScrub {
   private List<Sha256> inOrder() {
     List<Sha256> digests = new ArrayList<>(cache.digests());
     digests.sort(Comparator.comparing(Sha256::hex));
-    String start = ScrubStart.at(clock.millis(), interval);
+    String start = ScrubStartPosition.at(clock.millis(), interval);
     long before = digests.stream().filter(digest -> digest.hex().compareTo(start) < 0).count();
     Collections.rotate(digests, -Math.toIntExact(before));
     return digests;

@@ -2,7 +2,7 @@
  * Reads stored blobs again in the background, at a limited rate, to find damage before somebody
  * needs them.
  *
- * <p>Start with {@code CacheScrub}, which {@code ScrubRounds} runs on the {@code scrub-cache}
+ * <p>Start with {@code CacheScrub}, which {@code ScrubScheduler} runs on the {@code scrub-cache}
  * thread.
  *
  * <p>This package must not depend on assets or the cluster. Whoever scrubs a store provides the

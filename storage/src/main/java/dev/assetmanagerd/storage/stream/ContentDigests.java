@@ -43,7 +43,7 @@ public final class ContentDigests {
       bytes.copyTo(crc);
       return digest.equals(ofCrc(crc.finish()));
     }
-    Digests digests = Digests.toVerify(digest);
+    StreamDigester digests = StreamDigester.toVerify(digest);
     bytes.copyTo(digests);
     return digests.finish().matches(sha256, digest);
   }

@@ -4,8 +4,8 @@ import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
 
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.file.ZeroBlockSplitter;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * are big-endian. The lowest bit of the first byte stands for the first block. The digests are
  * stored, so the algorithm must not change.
  */
-public final class SparseDigest extends BlockSink {
+public final class SparseDigest extends ZeroBlockSplitter {
   /** Smaller blobs have no sparse digest, because computing their SHA-256 is just as fast. */
   public static final long MIN_BLOB_BYTES = 4 << 20;
 
@@ -43,8 +43,8 @@ public final class SparseDigest extends BlockSink {
   private static final int SEGMENT_BLOCKS = SEGMENT_BYTES / BLOCK_BYTES;
   private static final long PART_BYTES = 64 << 20;
 
-  private final MessageDigest segment = Digests.newSha256();
-  private final MessageDigest whole = Digests.newSha256();
+  private final MessageDigest segment = StreamDigester.newSha256();
+  private final MessageDigest whole = StreamDigester.newSha256();
   private final BitSet present = new BitSet(SEGMENT_BLOCKS);
 
   /** Collects the segment hashes of a part for {@link #append}; null when hashing a whole blob. */

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.stream;
 
-import dev.assetmanagerd.storage.file.BlockSink;
 import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.ZeroBlockSplitter;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,13 +21,13 @@ import java.util.HexFormat;
  * <p>A short last page is padded with zeros. Sizes, numbers and bits are as in {@link
  * SparseDigest}. The digests are stored, so the algorithm must not change.
  */
-public final class TreeDigest extends BlockSink {
+public final class TreeDigest extends ZeroBlockSplitter {
   private static final int PAGE_BYTES = SparseFiles.BLOCK_BYTES;
   private static final int PAGES = SparseDigest.SEGMENT_BYTES / PAGE_BYTES;
 
   /** Combines the segment hashes into the final digest. */
   public static final class Root {
-    private final MessageDigest digest = Digests.newSha256();
+    private final MessageDigest digest = StreamDigester.newSha256();
 
     /** Adds the hash of a segment that has data. Segments must be added in ascending order. */
     public void add(long number, ByteBuffer hash) {
@@ -43,7 +43,7 @@ public final class TreeDigest extends BlockSink {
   }
 
   private final Root root = new Root();
-  private final MessageDigest sha256 = Digests.newSha256();
+  private final MessageDigest sha256 = StreamDigester.newSha256();
   private final BitSet present = new BitSet(PAGES);
   private final ByteArrayOutputStream hashes = new ByteArrayOutputStream();
   private long nextPage;

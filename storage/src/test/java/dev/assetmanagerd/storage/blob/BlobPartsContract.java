@@ -34,13 +34,13 @@ public abstract class BlobPartsContract {
   private BlobStore store;
 
   @SuppressWarnings("NullAway.Init") // set before each test
-  private BlobParts parts;
+  private UploadPartStore parts;
 
   /** Opens the store under test, empty. */
   protected abstract BlobStore openStore() throws IOException;
 
   /** Returns the parts of a store. */
-  protected abstract BlobParts parts(BlobStore store);
+  protected abstract UploadPartStore parts(BlobStore store);
 
   @BeforeEach
   void openStoreUnderTest() throws IOException {
@@ -82,7 +82,7 @@ public abstract class BlobPartsContract {
     put(OTHER_UPLOAD, PARTS.get(0), content(100, 5));
 
     assertThat(uploads())
-        .extracting(BlobParts.Upload::uploadId)
+        .extracting(UploadPartStore.Upload::uploadId)
         .containsExactlyInAnyOrder(UPLOAD, OTHER_UPLOAD);
     Duration age =
         Duration.between(
@@ -102,7 +102,9 @@ public abstract class BlobPartsContract {
 
     assertThatExceptionOfType(NoSuchFileException.class)
         .isThrownBy(() -> read(UPLOAD, PARTS.get(0)));
-    assertThat(uploads()).extracting(BlobParts.Upload::uploadId).containsExactly(OTHER_UPLOAD);
+    assertThat(uploads())
+        .extracting(UploadPartStore.Upload::uploadId)
+        .containsExactly(OTHER_UPLOAD);
     assertThat(read(OTHER_UPLOAD, PARTS.get(0))).isEqualTo(content(100, 5));
   }
 
@@ -172,7 +174,8 @@ public abstract class BlobPartsContract {
 
   @SuppressWarnings("resource") // the file is consumed by the put
   private Path staged(byte[] content) throws IOException {
-    Spool spool = Spool.open(store.stagingDirectory(), "n1", content.length, Runnable::run);
+    UploadSpool spool =
+        UploadSpool.open(store.stagingDirectory(), "n1", content.length, Runnable::run);
     spool.write(ByteBuffer.wrap(content));
     return spool.finish().path();
   }
@@ -183,8 +186,8 @@ public abstract class BlobPartsContract {
     }
   }
 
-  final List<BlobParts.Upload> uploads() throws IOException {
-    try (Stream<BlobParts.Upload> uploads = parts.listUploads()) {
+  final List<UploadPartStore.Upload> uploads() throws IOException {
+    try (Stream<UploadPartStore.Upload> uploads = parts.listUploads()) {
       return uploads.toList();
     }
   }

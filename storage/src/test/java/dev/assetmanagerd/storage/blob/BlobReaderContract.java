@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -182,7 +182,7 @@ public abstract class BlobReaderContract {
 
   /** The digest of these bytes. */
   public static Sha256 digest(byte[] content) {
-    MessageDigest sha256 = Digests.newSha256();
+    MessageDigest sha256 = StreamDigester.newSha256();
     sha256.update(content);
     return Hashing.finish(sha256);
   }

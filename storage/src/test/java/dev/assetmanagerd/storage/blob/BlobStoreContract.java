@@ -87,8 +87,8 @@ public abstract class BlobStoreContract extends BlobReaderContract {
     BlobStat wrong = put(content);
     BlobStat other = put(content(1000, 32));
 
-    assertThat(store.setAside(wrong)).isEqualTo(store.canSetAside());
-    if (!store.canSetAside()) {
+    assertThat(store.quarantine(wrong)).isEqualTo(store.canQuarantine());
+    if (!store.canQuarantine()) {
       assertThat(read(wrong.location(), 0)).isEqualTo(content);
       return;
     }
@@ -96,7 +96,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
     assertThat(store.stat(wrong.location())).isEmpty();
     assertThat(openStoreOfAnotherNode().stat(wrong.location())).isEmpty();
     assertThat(listed()).containsExactly(plain(other));
-    assertThat(store.setAside(wrong)).as("a second time").isFalse();
+    assertThat(store.quarantine(wrong)).as("a second time").isFalse();
     putAt(wrong.location(), content);
     assertThat(read(wrong.location(), 0)).isEqualTo(content);
   }
@@ -109,13 +109,13 @@ public abstract class BlobStoreContract extends BlobReaderContract {
     BlobStat before =
         new BlobStat(now.location(), now.sizeBytes(), now.lastModified().minusSeconds(60));
 
-    assertThat(store.setAside(before)).isFalse();
-    assertThat(store.setAside(new BlobStat(now.location(), 999, now.lastModified()))).isFalse();
+    assertThat(store.quarantine(before)).isFalse();
+    assertThat(store.quarantine(new BlobStat(now.location(), 999, now.lastModified()))).isFalse();
 
     assertThat(read(now.location(), 0)).isEqualTo(content);
-    if (store.canSetAside()) {
+    if (store.canQuarantine()) {
       assertThatExceptionOfType(InvalidLocationException.class)
-          .isThrownBy(() -> store.setAside(new BlobStat("../x", 1, now.lastModified())));
+          .isThrownBy(() -> store.quarantine(new BlobStat("../x", 1, now.lastModified())));
     }
   }
 
@@ -191,7 +191,8 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   @Test
   void stagedFileIsNotABlob() throws IOException {
     byte[] content = content(1000, 2);
-    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
+    try (UploadSpool spool =
+        UploadSpool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
 
@@ -202,7 +203,8 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   @Test
   void abortedUploadLeavesNothing() throws IOException {
-    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
+    try (UploadSpool spool =
+        UploadSpool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content(900, 3)));
     }
 
@@ -296,7 +298,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
         puts.add(
             () -> {
               Path file =
-                  Files.write(node.stagingDirectory().resolve(StagedName.next("n1")), content);
+                  Files.write(node.stagingDirectory().resolve(StagedFileName.next("n1")), content);
               together.countDown();
               assertThat(together.await(30, TimeUnit.SECONDS)).isTrue();
               node.put(file, location, digest(content), LARGE);
@@ -352,7 +354,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
     String location = put(content(1000, 11)).location();
 
     assertThatExceptionOfType(InvalidLocationException.class)
-        .isThrownBy(() -> store.delete(BlobCompanion.locationOf(location)));
+        .isThrownBy(() -> store.delete(BlobSidecar.locationOf(location)));
   }
 
   @Test
@@ -465,7 +467,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
 
   /** Creates a complete file in the staging directory. */
   protected final Path stage(byte[] content) throws IOException {
-    Path file = store.stagingDirectory().resolve(StagedName.next("n1"));
+    Path file = store.stagingDirectory().resolve(StagedFileName.next("n1"));
     return Files.write(file, content);
   }
 
@@ -507,7 +509,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   final void indexIsSeenByOtherNodesIsNoBlobAndGoesWithItsBlob() throws IOException {
     BlobStat blob = put(new byte[(int) BlockIndex.MIN_BLOB_BYTES]);
     Sha256 digest = Sha256.ofLocation(blob.location()).orElseThrow();
-    BlobIndexes indexes = openStoreOfAnotherNode().indexes();
+    BlockIndexStore indexes = openStoreOfAnotherNode().indexes();
     assertThatExceptionOfType(NoSuchFileException.class).isThrownBy(() -> indexes.open(digest));
 
     for (byte[] index : List.of(new byte[] {1, 2}, new byte[] {3, 4})) {

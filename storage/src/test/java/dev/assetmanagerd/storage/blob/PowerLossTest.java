@@ -52,7 +52,8 @@ class PowerLossTest {
   void interruptedUploadLeavesNothingAfterRestart() throws Exception {
     try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
       SharedDirectoryBlobStore store = openStore(disk);
-      Spool spool = Spool.open(store.stagingDirectory(), "n1", 10_000_000, Runnable::run);
+      UploadSpool spool =
+          UploadSpool.open(store.stagingDirectory(), "n1", 10_000_000, Runnable::run);
       spool.write(ByteBuffer.wrap(BlobStoreContract.content(5_000_000, 3)));
       spool.finish();
 
@@ -72,7 +73,8 @@ class PowerLossTest {
   }
 
   private static void put(BlobStore store, byte[] content) throws Exception {
-    try (Spool spool = Spool.open(store.stagingDirectory(), "n1", content.length, Runnable::run)) {
+    try (UploadSpool spool =
+        UploadSpool.open(store.stagingDirectory(), "n1", content.length, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
       store.put(file.path(), file.digest().location(), file.digest(), file.sizeBytes());

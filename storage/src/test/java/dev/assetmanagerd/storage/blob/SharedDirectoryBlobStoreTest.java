@@ -67,7 +67,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void openingForReadingKeepsRunningUploads() throws IOException {
     BlobStat blob = put(content(1000, 20));
-    Path underWay = Files.createFile(store().stagingDirectory().resolve(StagedName.next("n1")));
+    Path underWay = Files.createFile(store().stagingDirectory().resolve(StagedFileName.next("n1")));
 
     BlobStore reader = SharedDirectoryBlobStore.openForReading(root(), "n1", Optional.of("c"));
 
@@ -95,14 +95,14 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void quarantineOnlyDeletesCopiesOfRestoredBlobs() throws IOException {
     for (int i = 0; i < 12; i++) {
-      assertThat(store().setAside(put(content(100, 40 + i)))).isTrue();
+      assertThat(store().quarantine(put(content(100, 40 + i)))).isTrue();
     }
     assertThat(quarantined()).as("none is restored").hasSize(12);
 
     for (int i = 0; i < 10; i++) {
       put(content(100, 40 + i));
     }
-    assertThat(store().setAside(put(content(100, 60)))).isTrue();
+    assertThat(store().quarantine(put(content(100, 60)))).isTrue();
 
     assertThat(quarantined())
         .as("8 of the restored ones, the 2 that are not restored, and the last")
@@ -118,7 +118,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
     String location = "x".repeat(255);
     Files.write(root().resolve(location), content(10, 70));
 
-    assertThat(store().setAside(store().stat(location).orElseThrow())).isTrue();
+    assertThat(store().quarantine(store().stat(location).orElseThrow())).isTrue();
 
     assertThat(root().resolve(location)).doesNotExist();
     assertThat(quarantined()).hasSize(1);
@@ -235,8 +235,8 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
       SharedDirectoryBlobStore store = SharedDirectoryBlobStore.open(Path.of(args[0]), args[1]);
       byte[] content = Files.readAllBytes(Path.of(args[2]));
       for (int i = 0; i < 20; i++) {
-        try (Spool spool =
-            Spool.open(store.stagingDirectory(), args[1], content.length, Runnable::run)) {
+        try (UploadSpool spool =
+            UploadSpool.open(store.stagingDirectory(), args[1], content.length, Runnable::run)) {
           spool.write(ByteBuffer.wrap(content));
           SpooledFile file = spool.finish();
           if (i % 5 == 4) {
@@ -383,7 +383,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void companionIsReadableAndDeletedWithItsBlob() throws IOException {
     String location = put(content(1000, 26)).location();
-    String companion = BlobCompanion.locationOf(location);
+    String companion = BlobSidecar.locationOf(location);
     Files.writeString(root().resolve(companion), "{}");
 
     assertThat(read(companion, 0)).asString(UTF_8).isEqualTo("{}");
@@ -397,7 +397,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void interruptedDeletionIsFinishedByTheNext() throws IOException {
     String location = put(content(1000, 27)).location();
-    Path companion = root().resolve(BlobCompanion.locationOf(location));
+    Path companion = root().resolve(BlobSidecar.locationOf(location));
     Files.writeString(companion, "{}");
     Files.delete(root().resolve(location));
 
@@ -420,8 +420,8 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
   @Test
   void openingDeletesTheProbeOfAKilledStart() throws IOException {
     Path root = DurableFiles.directoryOf(openStore().stagingDirectory());
-    Path own = Files.createFile(root.resolve("." + StagedName.next("n1")));
-    Path other = Files.createFile(root.resolve("." + StagedName.next("n2")));
+    Path own = Files.createFile(root.resolve("." + StagedFileName.next("n1")));
+    Path other = Files.createFile(root.resolve("." + StagedFileName.next("n2")));
 
     openStore();
 
@@ -528,7 +528,7 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
 
   /** Creates a file as a killed process leaves it. */
   private Path leftover(String nodeId) throws IOException {
-    Path file = store().stagingDirectory().resolve(StagedName.next(nodeId));
+    Path file = store().stagingDirectory().resolve(StagedFileName.next(nodeId));
     return Files.writeString(file, "half");
   }
 

@@ -74,7 +74,7 @@ class StoreMarkerTest {
   @Test
   void storeOfAnotherClusterIsRefusedUnchanged() throws IOException {
     open("n1", "prod");
-    Path leftover = root().resolve(".staging").resolve(StagedName.next("n1"));
+    Path leftover = root().resolve(".staging").resolve(StagedFileName.next("n1"));
     Files.writeString(leftover, "an upload that is under way");
 
     assertThatExceptionOfType(BlobStoreUnavailableException.class)

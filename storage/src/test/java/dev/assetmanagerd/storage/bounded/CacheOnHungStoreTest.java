@@ -7,10 +7,10 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
+import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
-import dev.assetmanagerd.storage.cache.WantedBlob;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -44,10 +44,10 @@ class CacheOnHungStoreTest {
   @Test
   void cancellingAndClosingDoNotWaitForHangingStore() throws Exception {
     SharedDirectoryBlobStore directory = SharedDirectoryBlobStore.open(temp.resolve("blobs"), "n1");
-    try (BoundedSteps steps =
-        new BoundedSteps("store X", 4, Duration.ofMinutes(5), System::nanoTime)) {
-      BoundedBlobStore store =
-          new BoundedBlobStore(
+    try (TimeLimitedIoRunner steps =
+        new TimeLimitedIoRunner("store X", 4, Duration.ofMinutes(5), System::nanoTime)) {
+      TimeLimitedBlobStore store =
+          new TimeLimitedBlobStore(
               new ForwardingStore(directory) {
                 @Override
                 public ReadableByteChannel open(String location, long offset) {
@@ -93,7 +93,7 @@ class CacheOnHungStoreTest {
         Clock.systemUTC());
   }
 
-  private static WantedBlob wanted(BoundedBlobStore store) {
+  private static BlobFetchRequest wanted(TimeLimitedBlobStore store) {
     Sha256 digest = new Sha256("ab".repeat(32));
     BlobSource source =
         new BlobSource() {
@@ -107,7 +107,7 @@ class CacheOnHungStoreTest {
             return store.open(digest.location(), offset);
           }
         };
-    return new WantedBlob(digest, 1000, List.of(source));
+    return new BlobFetchRequest(digest, 1000, List.of(source));
   }
 
   private final class HungChannel implements ReadableByteChannel {

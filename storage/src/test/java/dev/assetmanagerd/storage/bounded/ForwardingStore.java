@@ -1,10 +1,10 @@
 package dev.assetmanagerd.storage.bounded;
 
-import dev.assetmanagerd.storage.blob.BlobIndexes;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.BlockIndexStore;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.StoreFiles;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ class ForwardingStore implements BlobStore {
   }
 
   @Override
-  public BlobIndexes indexes() {
+  public BlockIndexStore indexes() {
     return store.indexes();
   }
 
@@ -57,13 +57,13 @@ class ForwardingStore implements BlobStore {
   }
 
   @Override
-  public boolean canSetAside() {
-    return store.canSetAside();
+  public boolean canQuarantine() {
+    return store.canQuarantine();
   }
 
   @Override
-  public boolean setAside(BlobStat wrong) throws IOException {
-    return store.setAside(wrong);
+  public boolean quarantine(BlobStat wrong) throws IOException {
+    return store.quarantine(wrong);
   }
 
   @Override
@@ -82,7 +82,7 @@ class ForwardingStore implements BlobStore {
   }
 
   @Override
-  public StoreFiles files() throws IOException {
+  public StoreMetadataFiles files() throws IOException {
     return store.files();
   }
 }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.bounded;
 
-import dev.assetmanagerd.storage.file.StaleHandles.IoCall;
+import dev.assetmanagerd.storage.file.StaleNfsHandleRetry.IoCall;
 import java.io.IOException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

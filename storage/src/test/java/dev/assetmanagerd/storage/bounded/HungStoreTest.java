@@ -9,8 +9,8 @@ import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -49,7 +49,8 @@ class HungStoreTest {
 
   private static final String ULID = "01BX5ZZKBKACTAV9WEVGEMMVS0";
 
-  private final BoundedSteps steps = new BoundedSteps("store X", 8, TIMEOUT, System::nanoTime);
+  private final TimeLimitedIoRunner steps =
+      new TimeLimitedIoRunner("store X", 8, TIMEOUT, System::nanoTime);
   private final ExecutorService writers = Executors.newCachedThreadPool();
 
   @TempDir private Path temp;
@@ -65,11 +66,11 @@ class HungStoreTest {
   void callsEndInTimeOnFrozenFileSystemAndWorkAfterThaw() throws Exception {
     byte[] content = content(3_000_000);
     try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
-      BoundedBlobStore store = open(disk.directory().resolve("blobs"));
+      TimeLimitedBlobStore store = open(disk.directory().resolve("blobs"));
       String location = put(store, content);
-      Spool begun = Spool.open(store, "n1", 10_000_000, writers);
+      UploadSpool begun = UploadSpool.open(store, "n1", 10_000_000, writers);
       begun.write(ByteBuffer.wrap(content));
-      Spool spooled = Spool.open(store, "n1", 100, writers);
+      UploadSpool spooled = UploadSpool.open(store, "n1", 100, writers);
       spooled.write(ByteBuffer.wrap(content, 0, 100));
       SpooledFile part = spooled.finish();
 
@@ -120,8 +121,8 @@ class HungStoreTest {
   void hangingReadEndsInTimeAndClosesItsChannelLater() throws Exception {
     HungFile hung = new HungFile();
     AtomicBoolean closed = new AtomicBoolean();
-    BoundedChannel channel =
-        BoundedChannel.open(
+    TimeLimitedReadChannel channel =
+        TimeLimitedReadChannel.open(
             steps,
             at ->
                 new TestChannel(content(10), at) {
@@ -167,7 +168,7 @@ class HungStoreTest {
   private byte[] readStale(byte[] content, AtomicInteger opened, int staleTimes)
       throws IOException {
     try (ReadableByteChannel channel =
-        BoundedChannel.open(
+        TimeLimitedReadChannel.open(
             steps,
             at -> {
               boolean goesStale = opened.incrementAndGet() <= staleTimes;
@@ -200,7 +201,7 @@ class HungStoreTest {
                 })
             .limit(300)
             .onClose(() -> closed.set(true));
-    try (Stream<Integer> listing = BoundedListing.of(steps, () -> source)) {
+    try (Stream<Integer> listing = TimeLimitedListing.of(steps, () -> source)) {
       assertHangs(() -> listing.forEach(i -> assertThat(i).isLessThan(200)));
       hung.free();
     } finally {
@@ -214,8 +215,8 @@ class HungStoreTest {
     HungFile hung = new HungFile();
     AtomicBoolean hanging = new AtomicBoolean();
     SharedDirectoryBlobStore raw = SharedDirectoryBlobStore.open(temp.resolve("blobs"), "n1");
-    BoundedBlobStore store =
-        new BoundedBlobStore(
+    TimeLimitedBlobStore store =
+        new TimeLimitedBlobStore(
             new ForwardingStore(raw) {
               @Override
               public boolean delete(String location) throws IOException {
@@ -255,13 +256,13 @@ class HungStoreTest {
     }
   }
 
-  private BoundedBlobStore open(Path root) throws IOException {
+  private TimeLimitedBlobStore open(Path root) throws IOException {
     SharedDirectoryBlobStore store = SharedDirectoryBlobStore.open(root, "n1");
-    return new BoundedBlobStore(store, store.parts(), steps);
+    return new TimeLimitedBlobStore(store, store.parts(), steps);
   }
 
-  private String put(BoundedBlobStore store, byte[] content) throws IOException {
-    try (Spool spool = Spool.open(store, "n1", content.length, writers)) {
+  private String put(TimeLimitedBlobStore store, byte[] content) throws IOException {
+    try (UploadSpool spool = UploadSpool.open(store, "n1", content.length, writers)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
       store.put(
@@ -270,7 +271,7 @@ class HungStoreTest {
     }
   }
 
-  private static byte[] read(BoundedBlobStore store, String location) throws IOException {
+  private static byte[] read(TimeLimitedBlobStore store, String location) throws IOException {
     try (ReadableByteChannel channel = store.open(location, 0)) {
       return drain(channel);
     }

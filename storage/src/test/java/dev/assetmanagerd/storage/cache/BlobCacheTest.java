@@ -571,7 +571,8 @@ class BlobCacheTest {
       assertThatExceptionOfType(WrongBytesException.class)
           .isThrownBy(
               () ->
-                  fixture.cache.hold(new WantedBlob(digest(content), RANGE + 1, List.of()), LONG));
+                  fixture.cache.hold(
+                      new BlobFetchRequest(digest(content), RANGE + 1, List.of()), LONG));
     }
   }
 

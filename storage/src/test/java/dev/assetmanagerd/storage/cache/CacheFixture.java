@@ -109,8 +109,8 @@ final class CacheFixture implements AutoCloseable {
     hold(content, TestSource.good(content)).close();
   }
 
-  static WantedBlob wanted(byte[] content, BlobSource... sources) {
-    return new WantedBlob(digest(content), content.length, List.of(sources));
+  static BlobFetchRequest wanted(byte[] content, BlobSource... sources) {
+    return new BlobFetchRequest(digest(content), content.length, List.of(sources));
   }
 
   static byte[] content(int seed, int size) {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.scrub.CacheScrub;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubRate;
+import dev.assetmanagerd.storage.scrub.ScrubRateLimiter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +28,7 @@ class CacheScrubTest {
   private final byte[] first = CacheFixture.content(1, SIZE);
   private final byte[] second = CacheFixture.content(2, SIZE);
   private final ScrubCounters counters = new ScrubCounters();
-  private final ScrubRate rate = ScrubRate.of(1L << 40);
+  private final ScrubRateLimiter rate = ScrubRateLimiter.of(1L << 40);
   private final List<Sha256> asked = new ArrayList<>();
 
   @SuppressWarnings("NullAway.Init") // set before each test

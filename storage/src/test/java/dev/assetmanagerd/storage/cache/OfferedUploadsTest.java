@@ -3,8 +3,8 @@ package dev.assetmanagerd.storage.cache;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -47,7 +47,7 @@ class OfferedUploadsTest {
   private Sha256 offer(BlobCache cache, int seed) throws IOException {
     byte[] bytes = new byte[SIZE];
     new Random(seed).nextBytes(bytes);
-    try (Spool spool = Spool.open(directory, "n1", SIZE, Runnable::run)) {
+    try (UploadSpool spool = UploadSpool.open(directory, "n1", SIZE, Runnable::run)) {
       spool.write(ByteBuffer.wrap(bytes));
       SpooledFile file = spool.finish();
       cache.offer(file);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.index.IndexWriter;
+import dev.assetmanagerd.storage.index.BlockIndexWriter;
 import dev.assetmanagerd.storage.stream.SparseDigest;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -90,15 +90,15 @@ class ReusingBlocksTest {
 
   private static byte[] indexOf(byte[] blob) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    IndexWriter writer = new IndexWriter(out);
+    BlockIndexWriter writer = new BlockIndexWriter(out);
     writer.write(ByteBuffer.wrap(blob));
     writer.finish();
     return out.toByteArray();
   }
 
   private void fetch(List<Sha256> similar, BlobSource... sources) throws IOException {
-    WantedBlob wanted =
-        new WantedBlob(
+    BlobFetchRequest wanted =
+        new BlobFetchRequest(
             digest(next), SIZE, List.of(sources), () -> similar, sparseDigest(next), null, false);
     try (LocalBlob file = fixture.cache.hold(wanted, CacheFixture.LONG)) {
       assertThat(Arrays.mismatch(Files.readAllBytes(file.path()), next)).isEqualTo(-1);
@@ -218,7 +218,7 @@ class ReusingBlocksTest {
     AtomicLong moved = new AtomicLong();
     ByteBuffer all = ByteBuffer.allocate(SIZE + 1);
     try (ReadableByteChannel in =
-        source.open(new BlobPart(0, SIZE, wanted, moved::addAndGet, bytes -> {}))) {
+        source.open(new BlobRangeRequest(0, SIZE, wanted, moved::addAndGet, bytes -> {}))) {
       while (in.read(all) >= 0) {
         assertThat(all.hasRemaining()).isTrue();
       }
@@ -246,7 +246,7 @@ class ReusingBlocksTest {
     String trusted = digestOf.length == 0 ? "" : sparseDigest(digestOf);
     try (LocalBlob file =
         fixture.cache.hold(
-            new WantedBlob(digest(next), SIZE, sources, List::of, trusted, null, false),
+            new BlobFetchRequest(digest(next), SIZE, sources, List::of, trusted, null, false),
             CacheFixture.LONG)) {
       return file.path();
     }

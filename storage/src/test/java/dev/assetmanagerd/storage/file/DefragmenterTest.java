@@ -3,7 +3,7 @@ package dev.assetmanagerd.storage.file;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.storage.place.Diffs;
+import dev.assetmanagerd.storage.place.DiffRanges;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,9 +31,9 @@ class DefragmenterTest {
 
       Defragmenter.rewrite(source, clone, MIB / 2);
 
-      assertThat(Diffs.bytes(Extents.differences(source, clone).orElseThrow()))
+      assertThat(DiffRanges.bytes(FileExtents.differences(source, clone).orElseThrow()))
           .isEqualTo(3 * MIB / 4 - 7);
-      assertThat(Extents.count(clone)).isLessThan(Extents.count(source) / 4);
+      assertThat(FileExtents.count(clone)).isLessThan(FileExtents.count(source) / 4);
       assertThat(Files.mismatch(source, clone)).isEqualTo(-1);
     }
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
-import dev.assetmanagerd.s3server.Authority;
+import dev.assetmanagerd.s3server.TestCertificateAuthority;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.http.HttpSourceException.Kind;
 import java.io.ByteArrayOutputStream;
@@ -74,7 +74,7 @@ class EncryptedSourceTest {
   private static SSLContext contextWithCertificate(String host) throws Exception {
     String password = "changeit";
     KeyStore store =
-        Authority.valid()
+        TestCertificateAuthority.valid()
             .subject("CN=" + host)
             .addSanDnsName(host)
             .setIsCertificateAuthority(true)
@@ -104,7 +104,7 @@ class EncryptedSourceTest {
   private static HttpSource source(SSLContext tls) {
     return new HttpSource(
         HttpSourceOptions.of(List.of("images.test:*", "other.test:*"), true, true),
-        new CheckedResolver(
+        new FilteringDnsResolver(
             host -> new InetAddress[] {InetAddress.getLoopbackAddress()},
             address -> Optional.empty()),
         tls);

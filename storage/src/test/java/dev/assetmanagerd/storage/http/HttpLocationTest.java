@@ -12,8 +12,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class HttpLocationTest {
-  private static final HostList HOSTS =
-      HostList.parse(
+  private static final HostAllowlist HOSTS =
+      HostAllowlist.parse(
           List.of(
               "images.test", "*.cdn.test", "odd.test:8443", "any.test:*", "127.0.0.1", "[::1]"));
 
@@ -94,7 +94,8 @@ class HttpLocationTest {
   @Test
   void withoutHostsNoAddressIsAllowed() {
     assertThatThrownBy(
-            () -> HttpLocation.parse("https://images.test/a", HostList.parse(List.of()), false))
+            () ->
+                HttpLocation.parse("https://images.test/a", HostAllowlist.parse(List.of()), false))
         .isInstanceOf(InvalidLocationException.class);
   }
 
@@ -114,7 +115,7 @@ class HttpLocationTest {
       })
   void errorNamesMalformedHost(String host) {
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> HostList.parse(List.of("ok.test", host)))
+        .isThrownBy(() -> HostAllowlist.parse(List.of("ok.test", host)))
         .withMessageContaining("\"" + host + "\"");
   }
 

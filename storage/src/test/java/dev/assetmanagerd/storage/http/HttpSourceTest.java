@@ -77,7 +77,7 @@ class HttpSourceTest {
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(1),
                 8),
-            new CheckedResolver(
+            new FilteringDnsResolver(
                 host -> {
                   lookups.incrementAndGet();
                   return new InetAddress[] {InetAddress.getByName(resolved.get())};
@@ -85,7 +85,7 @@ class HttpSourceTest {
                 address ->
                     address.getHostAddress().equals("127.0.0.2")
                         ? Optional.empty()
-                        : new AddressRules(false).objection(address)),
+                        : new AllowedAddressRules(false).objection(address)),
             SSLContext.getDefault());
   }
 
@@ -410,7 +410,7 @@ class HttpSourceTest {
   private HttpSource rebinding() throws Exception {
     return new HttpSource(
         HttpSourceOptions.of(List.of("images.test:*"), false, true),
-        new CheckedResolver(
+        new FilteringDnsResolver(
             host ->
                 new InetAddress[] {
                   InetAddress.getByName(lookups.incrementAndGet() == 1 ? "127.0.0.2" : "127.0.0.1")
@@ -418,7 +418,7 @@ class HttpSourceTest {
             address ->
                 address.getHostAddress().equals("127.0.0.2")
                     ? Optional.empty()
-                    : new AddressRules(false).objection(address)),
+                    : new AllowedAddressRules(false).objection(address)),
         SSLContext.getDefault());
   }
 

@@ -22,7 +22,7 @@ class BlockIndexTest {
 
   private static byte[] indexOf(byte[] blob, int pieceBytes) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    IndexWriter writer = new IndexWriter(out);
+    BlockIndexWriter writer = new BlockIndexWriter(out);
     for (int at = 0; at < blob.length; at += pieceBytes) {
       writer.write(ByteBuffer.wrap(blob, at, Math.min(pieceBytes, blob.length - at)));
     }
@@ -99,19 +99,20 @@ class BlockIndexTest {
       throws IOException {
     long[] hashes = new Random(2).longs(10L << 30 >> 12).toArray();
     ByteArrayOutputStream index = new ByteArrayOutputStream();
-    IndexWriter writer = new IndexWriter(index);
+    BlockIndexWriter writer = new BlockIndexWriter(index);
     for (long hash : hashes) {
       writer.addHash(hash);
     }
     writer.finish(10L << 30);
 
-    try (KnownBlocks blocks = new KnownBlocks(Files.createFile(directory.resolve("list")))) {
-      blocks.add(new IndexReader(new ByteArrayInputStream(index.toByteArray()), 10L << 30));
+    try (BlockHashLookup blocks =
+        new BlockHashLookup(Files.createFile(directory.resolve("list")))) {
+      blocks.add(new BlockIndexReader(new ByteArrayInputStream(index.toByteArray()), 10L << 30));
       for (int start : new Random(3).ints(200, 0, hashes.length - 50).toArray()) {
-        KnownBlocks.Place last = null;
+        BlockHashLookup.Place last = null;
         for (int block = start; block < start + 50; block++) {
           last = blocks.find(hashes[block]);
-          assertThat(last).isIn(null, new KnownBlocks.Place(0, (long) block * BLOCK));
+          assertThat(last).isIn(null, new BlockHashLookup.Place(0, (long) block * BLOCK));
         }
         assertThat(last).isNotNull();
       }

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.storage.nfs;
 
-import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobPartsContract;
 import dev.assetmanagerd.storage.blob.BlobStore;
-import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedBlobStore;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -22,8 +22,8 @@ class NfsBlobPartsTest extends BlobPartsContract {
   }
 
   @Override
-  protected BlobParts parts(BlobStore store) {
-    return ((BoundedBlobStore) store).parts();
+  protected UploadPartStore parts(BlobStore store) {
+    return ((TimeLimitedBlobStore) store).parts();
   }
 
   @AfterEach

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.nfs;
 
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
-import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.bounded.TimeLimitedBlobStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,7 +24,7 @@ final class NfsDirectory implements AutoCloseable {
   private static final String V3 = "assetmanagerd.nfs.v3";
 
   private final String name = "test-" + UUID.randomUUID();
-  private final List<BoundedSteps> opened = new ArrayList<>();
+  private final List<TimeLimitedIoRunner> opened = new ArrayList<>();
 
   /** Returns the mount. */
   static Path mount() {
@@ -47,30 +47,32 @@ final class NfsDirectory implements AutoCloseable {
   }
 
   /** Opens this test's store. */
-  BoundedBlobStore open() throws IOException {
+  TimeLimitedBlobStore open() throws IOException {
     return open(mount(), "n1", steps(Duration.ofSeconds(30)));
   }
 
   /** Opens the same store for another node. */
-  BoundedBlobStore openOfAnotherNode() throws IOException {
+  TimeLimitedBlobStore openOfAnotherNode() throws IOException {
     return open(otherMount().orElse(mount()), "n2", steps(Duration.ofSeconds(30)));
   }
 
-  BoundedBlobStore open(Path mount, String nodeId, BoundedSteps steps) throws IOException {
+  TimeLimitedBlobStore open(Path mount, String nodeId, TimeLimitedIoRunner steps)
+      throws IOException {
     SharedDirectoryBlobStore store =
         steps.run(
             "open it", () -> SharedDirectoryBlobStore.open(rootIn(mount), nodeId, "nfs-tests"));
-    return new BoundedBlobStore(store, store.parts(), steps);
+    return new TimeLimitedBlobStore(store, store.parts(), steps);
   }
 
-  BoundedSteps steps(Duration timeout) {
-    BoundedSteps steps = new BoundedSteps("store " + name, 4, timeout, System::nanoTime);
+  TimeLimitedIoRunner steps(Duration timeout) {
+    TimeLimitedIoRunner steps =
+        new TimeLimitedIoRunner("store " + name, 4, timeout, System::nanoTime);
     opened.add(steps);
     return steps;
   }
 
   @Override
   public void close() {
-    opened.forEach(BoundedSteps::close);
+    opened.forEach(TimeLimitedIoRunner::close);
   }
 }

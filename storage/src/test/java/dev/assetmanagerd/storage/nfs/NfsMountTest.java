@@ -10,12 +10,12 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
-import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.storage.bounded.StoreHangsException;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.bounded.TimeLimitedBlobStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
@@ -88,11 +88,11 @@ class NfsMountTest {
   void callsEndInTimeWhileTheServerHangsAndWorkAfterwards() throws Exception {
     ServerControl server = ServerControl.orSkip();
     byte[] content = content(1, SIZE);
-    BoundedSteps steps = directory.steps(TIMEOUT);
-    BoundedBlobStore store = directory.open(NfsDirectory.mount(), "n1", steps);
+    TimeLimitedIoRunner steps = directory.steps(TIMEOUT);
+    TimeLimitedBlobStore store = directory.open(NfsDirectory.mount(), "n1", steps);
     // Put through the other mount, so that this one has not cached it.
     String location = put(directory.openOfAnotherNode(), content);
-    Spool begun = Spool.open(store, "n1", SIZE, Runnable::run);
+    UploadSpool begun = UploadSpool.open(store, "n1", SIZE, Runnable::run);
     begun.write(ByteBuffer.wrap(content, 0, 1 << 20));
     ReadableByteChannel reading = store.open(location, 0);
 
@@ -131,9 +131,9 @@ class NfsMountTest {
     Optional<Path> version3 = NfsDirectory.mountOfVersion3();
     assumeTrue(version3.isPresent(), "needs a mount of version 3");
     byte[] content = content(4, SIZE);
-    BoundedBlobStore store = directory.open();
+    TimeLimitedBlobStore store = directory.open();
     String location = put(store, content);
-    BoundedBlobStore reader = directory.open(version3.get(), "n2", directory.steps(TIMEOUT));
+    TimeLimitedBlobStore reader = directory.open(version3.get(), "n2", directory.steps(TIMEOUT));
 
     try (ReadableByteChannel channel = reader.open(location, 0)) {
       ByteBuffer first = ByteBuffer.allocate(1000);
@@ -141,7 +141,7 @@ class NfsMountTest {
       assertThat(store.delete(location)).isTrue();
       assertThat(put(store, content)).isEqualTo(location);
 
-      var digest = Digests.newSha256();
+      var digest = StreamDigester.newSha256();
       digest.update(first.flip());
       ByteBuffer buffer = ByteBuffer.allocate(1 << 20);
       while (channel.read(buffer) >= 0) {
@@ -152,7 +152,7 @@ class NfsMountTest {
     }
   }
 
-  private static boolean oneMoreHangs(BoundedBlobStore store, BoundedSteps steps) {
+  private static boolean oneMoreHangs(TimeLimitedBlobStore store, TimeLimitedIoRunner steps) {
     try {
       store.storeTime();
       return false;
@@ -161,14 +161,14 @@ class NfsMountTest {
     }
   }
 
-  private static List<Path> staged(BoundedBlobStore store) throws IOException {
+  private static List<Path> staged(TimeLimitedBlobStore store) throws IOException {
     try (Stream<Path> files = Files.list(store.stagingDirectory())) {
       return files.toList();
     }
   }
 
-  private static String put(BoundedBlobStore store, byte[] content) throws IOException {
-    try (Spool spool = Spool.open(store, "n1", content.length, Runnable::run)) {
+  private static String put(TimeLimitedBlobStore store, byte[] content) throws IOException {
+    try (UploadSpool spool = UploadSpool.open(store, "n1", content.length, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
       store.put(

@@ -11,9 +11,9 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
+import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.testing.Guest;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -39,12 +39,12 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class GuestWritesTest {
   private static final int UID = 61234;
-  private static final FileAccess OF_GUEST =
-      new FileAccess(
+  private static final FileOwnerAndMode OF_GUEST =
+      new FileOwnerAndMode(
           Optional.of(new FileOwner(UID, UID)), PosixFilePermissions.fromString("rw-------"));
 
   @TempDir private Path temp;
-  private final byte[] content = PlacementTest.content(7);
+  private final byte[] content = FilePlacerTest.content(7);
 
   @BeforeEach
   void letEverybodyEnter() throws IOException {
@@ -55,10 +55,10 @@ class GuestWritesTest {
   void guestCannotChangeTheBlob() throws Exception {
     Path blob = publish(temp);
     Path file = temp.resolve("jails/vm/rootfs.ext4");
-    place(temp.resolve("jails"), blob, COPY, FileAccess.DEFAULT);
+    place(temp.resolve("jails"), blob, COPY, FileOwnerAndMode.DEFAULT);
 
     try (Guest guest = Guest.start(file, content.length)) {
-      assertGuestWritesItsOwn(guest, temp.resolve("jails"), blob, FileAccess.DEFAULT);
+      assertGuestWritesItsOwn(guest, temp.resolve("jails"), blob, FileOwnerAndMode.DEFAULT);
     }
   }
 
@@ -114,10 +114,10 @@ class GuestWritesTest {
     try (BlobCache cache = cache(temp);
         LocalBlob cached = fetch(cache, blob)) {
       Path jails = temp.resolve("jails");
-      assertThat(place(jails, cached.path(), COPY, FileAccess.DEFAULT).method())
+      assertThat(place(jails, cached.path(), COPY, FileOwnerAndMode.DEFAULT).method())
           .isEqualTo(PlacementMethod.COPIED);
       try (Guest guest = Guest.start(jails.resolve("vm/rootfs.ext4"), content.length)) {
-        assertGuestWritesItsOwn(guest, jails, cached.path(), FileAccess.DEFAULT);
+        assertGuestWritesItsOwn(guest, jails, cached.path(), FileOwnerAndMode.DEFAULT);
       }
       assertUnchanged(cache, blob);
     }
@@ -176,7 +176,7 @@ class GuestWritesTest {
           }
         };
     return cache.hold(
-        new WantedBlob(new Sha256(digest(content)), content.length, List.of(source)),
+        new BlobFetchRequest(new Sha256(digest(content)), content.length, List.of(source)),
         Duration.ofSeconds(20));
   }
 
@@ -197,7 +197,7 @@ class GuestWritesTest {
   }
 
   /** Writes by path, through a file opened before it was placed again, and through a mapping. */
-  private void assertGuestWritesItsOwn(Guest guest, Path jails, Path blob, FileAccess access)
+  private void assertGuestWritesItsOwn(Guest guest, Path jails, Path blob, FileOwnerAndMode access)
       throws IOException {
     Path file = jails.resolve("vm/rootfs.ext4");
     byte[] written = "G".repeat(content.length).getBytes(UTF_8);
@@ -217,9 +217,9 @@ class GuestWritesTest {
     assertUnchanged(blob);
   }
 
-  private static PlacedFile place(Path jails, Path blob, PlacementMode mode, FileAccess access)
-      throws IOException {
-    return new Placement(List.of(jails), Clock.systemUTC())
+  private static PlacedFile place(
+      Path jails, Path blob, PlacementMode mode, FileOwnerAndMode access) throws IOException {
+    return new FilePlacer(List.of(jails), Clock.systemUTC())
         .place(jails.resolve("vm"), List.of(new PlacementItem(blob, "rootfs.ext4", mode)), access)
         .get(0);
   }

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class HostileOwnerTest {
   @TempDir private Path temp;
-  private final byte[] content = PlacementTest.content(3);
+  private final byte[] content = FilePlacerTest.content(3);
 
   @SuppressWarnings("NullAway.Init") // set before each test
   private Path jails;
@@ -106,7 +106,7 @@ class HostileOwnerTest {
   @Test
   void heldFileStaysReadableWhenReplaced() throws Exception {
     Path file = Files.write(target.resolve("file"), content);
-    try (HeldPath held = HeldPath.of(file, file)) {
+    try (PathHandle held = PathHandle.of(file, file)) {
       Files.delete(file);
       fifo(file);
 
@@ -114,14 +114,14 @@ class HostileOwnerTest {
       assertThat(held.inode().size()).isEqualTo(content.length);
       assertThat(held.path()).hasBinaryContent(content);
     }
-    try (HeldPath held = HeldPath.of(file, file)) {
+    try (PathHandle held = PathHandle.of(file, file)) {
       assertThat(held.inode().isOther()).as("a FIFO").isTrue();
     }
     Path link = Files.createSymbolicLink(target.resolve("link"), Path.of("/dev/zero"));
-    try (HeldPath held = HeldPath.of(link, link)) {
+    try (PathHandle held = PathHandle.of(link, link)) {
       assertThat(held.inode().isSymbolicLink()).isTrue();
     }
-    assertThat(HeldPath.ofAny(target.resolve("nothing"), Path.of("nothing"))).isNull();
+    assertThat(PathHandle.ofAny(target.resolve("nothing"), Path.of("nothing"))).isNull();
   }
 
   @Test
@@ -172,7 +172,7 @@ class HostileOwnerTest {
 
   private void place(Reflink reflink, PlacementItem... items) throws PlacementException {
     var unused =
-        new Placement(List.of(jails), Clock.systemUTC(), reflink, Optional.empty())
+        new FilePlacer(List.of(jails), Clock.systemUTC(), reflink, Optional.empty())
             .place(target, List.of(items));
   }
 

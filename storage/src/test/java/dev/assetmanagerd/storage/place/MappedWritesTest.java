@@ -108,7 +108,7 @@ class MappedWritesTest {
   private static PlacedFile place(Path jails, Path blob) throws IOException {
     PlacementItem item =
         new PlacementItem(new PlacementSource.OfFile(blob, "digest"), "disk", PlacementMode.COPY);
-    return new Placement(List.of(jails), Clock.systemUTC())
+    return new FilePlacer(List.of(jails), Clock.systemUTC())
         .place(jails.resolve("vm"), List.of(item))
         .get(0);
   }

@@ -10,7 +10,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -32,10 +32,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Owners and permissions of placed files. */
 class PlacementAccessTest {
   private static final FileOwner GUEST = new FileOwner(61234, 61235);
-  private static final FileAccess OF_GUEST = access(Optional.of(GUEST), "rw-rw----");
+  private static final FileOwnerAndMode OF_GUEST = access(Optional.of(GUEST), "rw-rw----");
 
   @TempDir private Path temp;
-  private final byte[] content = PlacementTest.content(1);
+  private final byte[] content = FilePlacerTest.content(1);
 
   @SuppressWarnings("NullAway.Init") // set before each test
   private Path target;
@@ -44,14 +44,14 @@ class PlacementAccessTest {
   private Path blob;
 
   @SuppressWarnings("NullAway.Init") // set before each test
-  private Placement placement;
+  private FilePlacer placement;
 
   @BeforeEach
   void makeBlob() throws IOException {
     target = temp.resolve("jails/vm");
     blob = Files.write(temp.resolve("blob"), content);
     mode(blob, "r--r--r--");
-    placement = new Placement(List.of(temp.resolve("jails")), Clock.systemUTC());
+    placement = new FilePlacer(List.of(temp.resolve("jails")), Clock.systemUTC());
   }
 
   @Test
@@ -61,9 +61,9 @@ class PlacementAccessTest {
     placement.place(target, List.of(item("disk", COPY), item("vmlinux", LINK)), OF_GUEST);
 
     assertThat(owner("disk")).isEqualTo(GUEST);
-    assertThat(PlacementTest.mode(target.resolve("disk"))).isEqualTo("rw-rw----");
+    assertThat(FilePlacerTest.mode(target.resolve("disk"))).isEqualTo("rw-rw----");
     assertThat(owner("vmlinux")).as("a link, and the blob with it").isEqualTo(new FileOwner(0, 0));
-    assertThat(PlacementTest.mode(blob)).isEqualTo("r--r--r--");
+    assertThat(FilePlacerTest.mode(blob)).isEqualTo("r--r--r--");
     assertThat(owner("."))
         .as("the directory, or the guest could swap the kernel")
         .isEqualTo(new FileOwner(0, 0));
@@ -73,14 +73,14 @@ class PlacementAccessTest {
   void anotherOwnerGetsANewFile() throws IOException {
     assumeRoot();
     placement.place(target, List.of(item("disk", COPY)), OF_GUEST);
-    Object inode = PlacementTest.inode(target.resolve("disk"));
+    Object inode = FilePlacerTest.inode(target.resolve("disk"));
 
     assertThat(place(item("disk", COPY), OF_GUEST)).isEqualTo(PlacementMethod.UNCHANGED);
     assertThat(place(item("disk", COPY), access(Optional.of(new FileOwner(7, 8)), "rw-rw----")))
         .isNotEqualTo(PlacementMethod.UNCHANGED);
 
     assertThat(owner("disk")).isEqualTo(new FileOwner(7, 8));
-    assertThat(PlacementTest.inode(target.resolve("disk")))
+    assertThat(FilePlacerTest.inode(target.resolve("disk")))
         .as("not chowned in place: a process may have the old one open")
         .isNotEqualTo(inode);
   }
@@ -91,17 +91,18 @@ class PlacementAccessTest {
     placement.place(target, List.of(item("disk", COPY)));
     Files.setAttribute(target.resolve("disk"), "unix:uid", GUEST.uid());
 
-    assertThat(place(item("disk", COPY), FileAccess.DEFAULT)).isEqualTo(PlacementMethod.UNCHANGED);
+    assertThat(place(item("disk", COPY), FileOwnerAndMode.DEFAULT))
+        .isEqualTo(PlacementMethod.UNCHANGED);
   }
 
   @Test
   void otherPermissionsNeedANewFile() throws IOException {
     placement.place(target, List.of(item("disk", COPY)));
-    FileAccess wider = access(Optional.empty(), "rw-rw-rw-");
+    FileOwnerAndMode wider = access(Optional.empty(), "rw-rw-rw-");
 
     assertThat(place(item("disk", COPY), wider)).isNotEqualTo(PlacementMethod.UNCHANGED);
 
-    assertThat(PlacementTest.mode(target.resolve("disk"))).isEqualTo("rw-rw-rw-");
+    assertThat(FilePlacerTest.mode(target.resolve("disk"))).isEqualTo("rw-rw-rw-");
     assertThat(place(item("disk", COPY), wider)).isEqualTo(PlacementMethod.UNCHANGED);
   }
 
@@ -121,12 +122,12 @@ class PlacementAccessTest {
   void blobWithOtherPermissionsIsCopied(String mode) throws IOException {
     mode(blob, mode);
 
-    assertThat(place(item("vmlinux", LINK), FileAccess.DEFAULT))
+    assertThat(place(item("vmlinux", LINK), FileOwnerAndMode.DEFAULT))
         .isNotEqualTo(PlacementMethod.LINKED);
 
-    assertThat(PlacementTest.mode(target.resolve("vmlinux"))).isEqualTo("r--r--r--");
-    assertThat(PlacementTest.mode(blob)).isEqualTo(mode);
-    assertThat(place(item("vmlinux", LINK), FileAccess.DEFAULT))
+    assertThat(FilePlacerTest.mode(target.resolve("vmlinux"))).isEqualTo("r--r--r--");
+    assertThat(FilePlacerTest.mode(blob)).isEqualTo(mode);
+    assertThat(place(item("vmlinux", LINK), FileOwnerAndMode.DEFAULT))
         .isEqualTo(PlacementMethod.UNCHANGED);
   }
 
@@ -135,7 +136,7 @@ class PlacementAccessTest {
     assumeRoot();
     Files.setAttribute(blob, "unix:uid", GUEST.uid());
 
-    assertThat(place(item("vmlinux", LINK), FileAccess.DEFAULT))
+    assertThat(place(item("vmlinux", LINK), FileOwnerAndMode.DEFAULT))
         .isNotEqualTo(PlacementMethod.LINKED);
   }
 
@@ -146,9 +147,9 @@ class PlacementAccessTest {
 
     placement.place(target, List.of(item("vmlinux", LINK)));
 
-    assertThat(PlacementTest.inode(target.resolve("vmlinux")))
-        .isNotEqualTo(PlacementTest.inode(blob));
-    assertThat(PlacementTest.mode(target.resolve("vmlinux"))).isEqualTo("r--r--r--");
+    assertThat(FilePlacerTest.inode(target.resolve("vmlinux")))
+        .isNotEqualTo(FilePlacerTest.inode(blob));
+    assertThat(FilePlacerTest.mode(target.resolve("vmlinux"))).isEqualTo("r--r--r--");
   }
 
   @Test
@@ -157,14 +158,14 @@ class PlacementAccessTest {
         new PlacementItem(
             new PlacementSource.OfBytes("metadata", new byte[] {1, 2, 3}), "meta", COPY);
 
-    assertThat(place(bytes, FileAccess.DEFAULT)).isEqualTo(PlacementMethod.COPIED);
-    assertThat(place(bytes, FileAccess.DEFAULT)).isEqualTo(PlacementMethod.UNCHANGED);
+    assertThat(place(bytes, FileOwnerAndMode.DEFAULT)).isEqualTo(PlacementMethod.COPIED);
+    assertThat(place(bytes, FileOwnerAndMode.DEFAULT)).isEqualTo(PlacementMethod.UNCHANGED);
     assertThat(target.resolve("meta")).hasBinaryContent(new byte[] {1, 2, 3});
 
     Files.write(target.resolve("meta"), new byte[] {4, 5, 6});
-    assertThat(place(bytes, FileAccess.DEFAULT)).isEqualTo(PlacementMethod.COPIED);
+    assertThat(place(bytes, FileOwnerAndMode.DEFAULT)).isEqualTo(PlacementMethod.COPIED);
     assertThat(target.resolve("meta")).hasBinaryContent(new byte[] {1, 2, 3});
-    assertThat(PlacementTest.mode(target.resolve("meta"))).isEqualTo("rw-r--r--");
+    assertThat(FilePlacerTest.mode(target.resolve("meta"))).isEqualTo("rw-r--r--");
   }
 
   @Test
@@ -172,11 +173,11 @@ class PlacementAccessTest {
     List<String> modes = new ArrayList<>();
     Reflink looks =
         (source, made) -> {
-          modes.add(PlacementTest.mode(made.resolveSibling("")));
+          modes.add(FilePlacerTest.mode(made.resolveSibling("")));
           return false;
         };
 
-    new Placement(List.of(temp.resolve("jails")), Clock.systemUTC(), looks, Optional.empty())
+    new FilePlacer(List.of(temp.resolve("jails")), Clock.systemUTC(), looks, Optional.empty())
         .place(target, List.of(item("disk", COPY)));
 
     assertThat(modes).containsExactly("rwx------");
@@ -186,17 +187,17 @@ class PlacementAccessTest {
   @Test
   void abandonedDirectoriesAreRemovedAndLinksNotFollowed() throws IOException {
     Files.createDirectories(target);
-    Path abandoned = Files.createDirectory(TargetNames.temp(target));
+    Path abandoned = Files.createDirectory(PlacedFileNames.temp(target));
     Files.writeString(abandoned.resolve("half"), "half");
     Path others = Files.createDirectory(temp.resolve("others"));
     Files.writeString(others.resolve("file"), "untouched");
-    Files.createSymbolicLink(TargetNames.temp(target), others);
+    Files.createSymbolicLink(PlacedFileNames.temp(target), others);
 
     placement.place(target, List.of(item("vmlinux", LINK)));
     assertThat(abandoned.resolve("half")).exists();
 
     Clock later = Clock.offset(Clock.systemUTC(), Duration.ofHours(2));
-    new Placement(List.of(temp.resolve("jails")), later)
+    new FilePlacer(List.of(temp.resolve("jails")), later)
         .place(target, List.of(item("vmlinux", LINK)));
     assertThat(names()).containsExactly("vmlinux");
     assertThat(others.resolve("file")).hasContent("untouched");
@@ -205,7 +206,7 @@ class PlacementAccessTest {
   @Test
   void blobThatAGuestGotByChownIsCopiedAndRefusedOnceItsBytesChange() throws IOException {
     assumeRoot();
-    String digest = HexFormat.of().formatHex(Digests.newSha256().digest(content));
+    String digest = HexFormat.of().formatHex(StreamDigester.newSha256().digest(content));
     Path stored = Files.move(blob, temp.resolve(digest));
     List<PlacementItem> kernel =
         List.of(new PlacementItem(new PlacementSource.OfFile(stored, digest), "vmlinux", LINK));
@@ -225,11 +226,11 @@ class PlacementAccessTest {
     assumeTrue(Inode.ownUid() == 0, "needs root, to give files to another user");
   }
 
-  private static FileAccess access(Optional<FileOwner> owner, String permissions) {
-    return new FileAccess(owner, PosixFilePermissions.fromString(permissions));
+  private static FileOwnerAndMode access(Optional<FileOwner> owner, String permissions) {
+    return new FileOwnerAndMode(owner, PosixFilePermissions.fromString(permissions));
   }
 
-  private PlacementMethod place(PlacementItem item, FileAccess access) throws IOException {
+  private PlacementMethod place(PlacementItem item, FileOwnerAndMode access) throws IOException {
     return placement.place(target, List.of(item), access).get(0).method();
   }
 

@@ -26,7 +26,7 @@ class PlacementOnRealFileSystemsTest {
 
   @Test
   void writableFileIsAReflinkOnXfs() throws Exception {
-    byte[] content = PlacementTest.content(1);
+    byte[] content = FilePlacerTest.content(1);
     try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
       Path blob = Files.write(disk.directory().resolve("blob"), content);
       Path file = disk.directory().resolve("vm/disk");
@@ -35,8 +35,8 @@ class PlacementOnRealFileSystemsTest {
           .containsExactly(new PlacedFile(file, PlacementMethod.REFLINKED, content.length));
 
       assertThat(Arrays.mismatch(Files.readAllBytes(file), content)).isEqualTo(-1);
-      assertThat(PlacementTest.mode(file)).isEqualTo("rw-r--r--");
-      assertThat(PlacementTest.inode(file)).isNotEqualTo(PlacementTest.inode(blob));
+      assertThat(FilePlacerTest.mode(file)).isEqualTo("rw-r--r--");
+      assertThat(FilePlacerTest.inode(file)).isNotEqualTo(FilePlacerTest.inode(blob));
       Files.write(file, new byte[content.length], StandardOpenOption.WRITE);
       assertThat(Arrays.mismatch(Files.readAllBytes(blob), content))
           .as("after the guest wrote")
@@ -79,7 +79,7 @@ class PlacementOnRealFileSystemsTest {
                 new PlacementSource.OfFile(blob, "digest"), "disk", PlacementMode.COPY));
     try (ScratchFileSystem disk =
         type.equals("xfs") ? ScratchFileSystem.xfs(temp) : ScratchFileSystem.ext4(temp)) {
-      Placement placement = new Placement(List.of(disk.directory()), Clock.systemUTC());
+      FilePlacer placement = new FilePlacer(List.of(disk.directory()), Clock.systemUTC());
       Path vm = disk.directory().resolve("vm");
       placement.place(vm, items);
       DurableFiles.syncDirectory(vm); // names and attributes reach the disk, the bytes need not
@@ -93,7 +93,7 @@ class PlacementOnRealFileSystemsTest {
 
   @Test
   void fullFileSystemIsReportedAndUnchanged() throws Exception {
-    Path blob = Files.write(temp.resolve("blob"), PlacementTest.content(2)); // larger than 1 MiB
+    Path blob = Files.write(temp.resolve("blob"), FilePlacerTest.content(2)); // larger than 1 MiB
     try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=1m")) {
       assertFails(Reason.NO_SPACE, disk, blob);
 
@@ -113,7 +113,7 @@ class PlacementOnRealFileSystemsTest {
 
   @Test
   void readOnlyFileSystemIsReported() throws Exception {
-    Path blob = Files.write(temp.resolve("blob"), PlacementTest.content(3));
+    Path blob = Files.write(temp.resolve("blob"), FilePlacerTest.content(3));
     try (ScratchFileSystem disk = ScratchFileSystem.tmpfs(temp, "size=4m,ro")) {
       assertFails(Reason.READ_ONLY, disk, blob);
     }
@@ -121,7 +121,7 @@ class PlacementOnRealFileSystemsTest {
 
   private static List<PlacedFile> place(ScratchFileSystem disk, Path blob, PlacementMode mode)
       throws PlacementException {
-    return new Placement(List.of(disk.directory()), Clock.systemUTC())
+    return new FilePlacer(List.of(disk.directory()), Clock.systemUTC())
         .place(disk.directory().resolve("vm"), List.of(new PlacementItem(blob, "disk", mode)));
   }
 

@@ -47,7 +47,8 @@ class PreallocatedDiffTest {
         List<Data> written = writeEveryFourthPage(file, start, end, 0);
         assertThat(writeEveryFourthPage(vm.resolve("sparse"), start, end, 1)).isEqualTo(written);
 
-        try (VmFiles files = new Placement(List.of(disk.directory()), Clock.systemUTC()).open(vm)) {
+        try (VmFiles files =
+            new FilePlacer(List.of(disk.directory()), Clock.systemUTC()).open(vm)) {
           assertThat(pagesOf(files.file("sparse"))).isEqualTo(written);
           try {
             if (!pagesOf(files.file("allocated")).equals(written)) {

@@ -9,7 +9,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.Reflink;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,7 +79,7 @@ class ReadyCopiesTest {
     assertThat(copies.all()).isEmpty();
     for (String vm : List.of("vm-1", "vm-2", "vm-3")) {
       assertThat(Arrays.mismatch(Files.readAllBytes(disk(vm)), content)).isEqualTo(-1);
-      assertThat(PlacementTest.mode(disk(vm))).isEqualTo("rw-r--r--");
+      assertThat(FilePlacerTest.mode(disk(vm))).isEqualTo("rw-r--r--");
     }
   }
 
@@ -108,7 +108,8 @@ class ReadyCopiesTest {
           }
         });
     assertThatExceptionOfType(PlacementException.class)
-        .isThrownBy(() -> placement().place(vm("vm-1"), items(), FileAccess.DEFAULT, () -> false));
+        .isThrownBy(
+            () -> placement().place(vm("vm-1"), items(), FileOwnerAndMode.DEFAULT, () -> false));
     assertThat(copies.waiting()).isZero();
     assertThat(vm("vm-1")).as("directory of the first VM").doesNotExist();
 
@@ -125,10 +126,10 @@ class ReadyCopiesTest {
   @Test
   void repeatedRequestKeepsTheFile() throws IOException {
     place("vm-1");
-    Object inode = PlacementTest.inode(disk("vm-1"));
+    Object inode = FilePlacerTest.inode(disk("vm-1"));
 
     assertThat(place("vm-1")).isEqualTo(PlacementMethod.UNCHANGED);
-    assertThat(PlacementTest.inode(disk("vm-1"))).isEqualTo(inode);
+    assertThat(FilePlacerTest.inode(disk("vm-1"))).isEqualTo(inode);
 
     Files.write(disk("vm-1"), new byte[1], StandardOpenOption.WRITE);
     assertThat(place("vm-1")).as("after the guest wrote").isEqualTo(PlacementMethod.COPIED);
@@ -174,9 +175,9 @@ class ReadyCopiesTest {
     Path finished = copies.all().get(0).file();
     Path half = Files.write(finished.resolveSibling("abc.half.part"), new byte[LARGE]);
 
-    Path staging = Files.createDirectories(TargetNames.temp(vm("vm-1")));
+    Path staging = Files.createDirectories(PlacedFileNames.temp(vm("vm-1")));
     Files.write(staging.resolve("not-yet-renamed"), content);
-    var unused = copies.directoryOf(jails).noteStaging(staging);
+    var unused = copies.directoryOf(jails).recordStaging(staging);
     copies.close();
 
     ReadyCopies next = new ReadyCopies(List.of(jails));
@@ -202,7 +203,7 @@ class ReadyCopiesTest {
   @Test
   void directoryOfSomebodyElseIsLeftAlone() throws IOException {
     Path foreign = Files.createDirectories(vm("foreign"));
-    Files.createSymbolicLink(jails.resolve(CopyDirectory.PREFIX + 0), foreign);
+    Files.createSymbolicLink(jails.resolve(ReadyCopyDirectory.PREFIX + 0), foreign);
 
     copies.keep(1, vm("any"), image);
 
@@ -367,7 +368,7 @@ class ReadyCopiesTest {
       use(disk.directory());
       try (ReadyCopies open = copies) {
         assumeTrue(
-            ContentStamp.isPossibleIn(jails),
+            ContentIdAttribute.isPossibleIn(jails),
             "does not apply before Linux 6.6: tmpfs lacks extended attributes");
         assertTimeoutPreemptively(
             Duration.ofSeconds(20),
@@ -384,7 +385,7 @@ class ReadyCopiesTest {
   }
 
   private static String sha256(byte[] bytes) {
-    return HexFormat.of().formatHex(Digests.newSha256().digest(bytes));
+    return HexFormat.of().formatHex(StreamDigester.newSha256().digest(bytes));
   }
 
   private ScratchFileSystem diskWithCopies() throws Exception {
@@ -409,8 +410,8 @@ class ReadyCopiesTest {
     return placement().place(vm(vm), items()).get(0).method();
   }
 
-  private Placement placement() {
-    return new Placement(
+  private FilePlacer placement() {
+    return new FilePlacer(
         List.of(jails), Clock.systemUTC(), Reflink.UNSUPPORTED, Optional.of(copies));
   }
 

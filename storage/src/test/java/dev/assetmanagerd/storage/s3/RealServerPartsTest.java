@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
-class RealServerPartsTest extends S3BlobPartsTest {
+class RealServerPartsTest extends S3UploadPartStoreTest {
   private final RealServer kind;
 
   RealServerPartsTest(RealServer kind) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.storage.blob.BlobCompanion;
+import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreContract;
@@ -86,7 +86,7 @@ class S3BlobStoreTest extends BlobStoreContract {
     String location = digest(content).location();
     bucket.putBytes("some/prefix/" + location, content(1000, 63));
 
-    assertThat(store().setAside(store().stat(location).orElseThrow())).isFalse();
+    assertThat(store().quarantine(store().stat(location).orElseThrow())).isFalse();
     assertThat(read(location, 0)).isEqualTo(content(1000, 63));
 
     put(content);
@@ -195,7 +195,7 @@ class S3BlobStoreTest extends BlobStoreContract {
   @Test
   void companionIsReadableAndDeletedWithItsBlob() throws IOException {
     String location = put(content(1000, 9)).location();
-    String companion = BlobCompanion.locationOf(location);
+    String companion = BlobSidecar.locationOf(location);
     bucket.put("some/prefix/" + companion, "{}");
 
     assertThat(read(companion, 0)).asString(UTF_8).isEqualTo("{}");

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.storage.blob.BlobParts;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.DirectUploads.SignedRequest;
@@ -13,6 +12,7 @@ import dev.assetmanagerd.storage.blob.DirectUploads.Taken;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
+import dev.assetmanagerd.storage.blob.UploadPartStore;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -88,8 +88,8 @@ class S3DirectUploadsTest {
   void directUploadIsListedAndDeletedWithParts() throws Exception {
     send(sign(), content);
 
-    try (Stream<BlobParts.Upload> all = store.parts().listUploads()) {
-      assertThat(all).extracting(BlobParts.Upload::uploadId).containsExactly(UPLOAD);
+    try (Stream<UploadPartStore.Upload> all = store.parts().listUploads()) {
+      assertThat(all).extracting(UploadPartStore.Upload::uploadId).containsExactly(UPLOAD);
     }
     store.parts().deleteParts(UPLOAD);
 

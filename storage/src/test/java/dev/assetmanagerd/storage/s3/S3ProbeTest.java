@@ -192,7 +192,7 @@ class S3ProbeTest {
       Path file = Files.write(temp.resolve("other"), content);
       Sha256 digest = digest(content);
       String key = new S3Keys(options.bucket(), options.prefix()).key(digest.location());
-      PartedUpload upload = new PartedUpload(new S3Calls(resources.client(), options));
+      S3MultipartUpload upload = new S3MultipartUpload(new S3Calls(resources.client(), options));
       assertThat(
               upload.put(
                   key,

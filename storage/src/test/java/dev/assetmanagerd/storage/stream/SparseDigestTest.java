@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.stream;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.IoRunner;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.storage.file.SparseReader;
@@ -37,10 +37,11 @@ class SparseDigestTest {
   void theDigestIsAsDocumented() throws IOException {
     byte[] blob = new byte[2 * MIB + 9 * BLOCK + 1];
     blob[blob.length - 1] = 7;
-    byte[] segment = Digests.newSha256().digest(Arrays.copyOf(new byte[] {7, 0, 2}, 1 + 32));
+    byte[] segment = StreamDigester.newSha256().digest(Arrays.copyOf(new byte[] {7, 0, 2}, 1 + 32));
     byte[] whole = ByteBuffer.allocate(48).putLong(2).put(segment).putLong(blob.length).array();
 
-    assertThat(digest(blob)).isEqualTo(HexFormat.of().formatHex(Digests.newSha256().digest(whole)));
+    assertThat(digest(blob))
+        .isEqualTo(HexFormat.of().formatHex(StreamDigester.newSha256().digest(whole)));
   }
 
   @Test
@@ -64,10 +65,10 @@ class SparseDigestTest {
   void bytesAndDigestDoNotDependOnHowDataAndZerosArrive(int seed) throws IOException {
     Random random = new Random(seed);
     Path path = temp.resolve("file");
-    SteppedFile file = SteppedFile.create(IoSteps.DIRECT, path);
-    Digests piped = Digests.all(Long.MAX_VALUE);
-    Digests plain = Digests.all(Long.MAX_VALUE);
-    Pipeline pipeline = new Pipeline(ForkJoinPool.commonPool(), List.of(file, piped));
+    SparseFileWriter file = SparseFileWriter.create(IoRunner.DIRECT, path);
+    StreamDigester piped = StreamDigester.all(Long.MAX_VALUE);
+    StreamDigester plain = StreamDigester.all(Long.MAX_VALUE);
+    StreamPipeline pipeline = new StreamPipeline(ForkJoinPool.commonPool(), List.of(file, piped));
     for (long size = 0; size < 80 * MIB; ) {
       byte[] piece = new byte[random.nextInt(random.nextBoolean() ? 3 * BLOCK : 3 * MIB)];
       if (random.nextInt(4) == 0) {
@@ -83,12 +84,12 @@ class SparseDigestTest {
     file.flush();
     file.close();
     var unused = PageCache.drop(path);
-    Digests sent = Digests.all(Long.MAX_VALUE);
+    StreamDigester sent = StreamDigester.all(Long.MAX_VALUE);
     try (SparseReader in = SparseReader.openToSend(path, 0)) {
       SparseChannel.copy(in, Long.MAX_VALUE, sent);
     }
 
-    Digests.Result expected = plain.finish();
+    StreamDigester.Result expected = plain.finish();
     assertThat(List.of(piped.finish(), sent.finish())).containsOnly(expected);
     assertThat(SparseDigest.of(path)).isEqualTo(expected.sparse());
   }

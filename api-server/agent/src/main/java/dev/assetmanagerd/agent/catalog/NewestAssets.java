@@ -1,14 +1,14 @@
 package dev.assetmanagerd.agent.catalog;
 
 import com.google.common.cache.CacheBuilder;
-import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
-import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.watch.v1.Change;
 import java.util.ArrayList;
@@ -42,7 +42,7 @@ public final class NewestAssets {
   }
 
   /** Call this when a watch begins, because changes may have been missed. Blocks. */
-  void reload(Cluster cluster) {
+  void reload(ClusterClient cluster) {
     List<Asset> newest =
         new ArrayList<>(
             list(cluster, ListAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_KERNEL)));
@@ -55,19 +55,20 @@ public final class NewestAssets {
     reloadLabelled(cluster);
   }
 
-  private void reloadLabelled(Cluster cluster) {
-    labelled = list(cluster, ListAssetsRequest.newBuilder().putAllLabelSelector(CopiesAhead.LABEL));
+  private void reloadLabelled(ClusterClient cluster) {
+    labelled =
+        list(cluster, ListAssetsRequest.newBuilder().putAllLabelSelector(ReadyCopyPolicy.LABEL));
   }
 
-  private static List<Asset> list(Cluster cluster, ListAssetsRequest.Builder request) {
-    request.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setPageSize(CopiesAhead.MAX_LABELLED);
+  private static List<Asset> list(ClusterClient cluster, ListAssetsRequest.Builder request) {
+    request.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setPageSize(ReadyCopyPolicy.MAX_LABELLED);
     return cluster
         .ask(AssetManagerServiceGrpc.getListAssetsMethod(), request.build())
         .getAssetsList();
   }
 
   /** Takes over changes from the watch stream. May block. */
-  void apply(List<Change> changes, Cluster cluster) {
+  void apply(List<Change> changes, ClusterClient cluster) {
     boolean labelsChanged = false;
     for (Change change : changes) {
       if (change.getKind() == Change.Kind.KIND_ASSET) {
@@ -77,7 +78,11 @@ public final class NewestAssets {
           add(change.getAsset());
         }
         labelsChanged |=
-            change.getAsset().getLabelsMap().entrySet().containsAll(CopiesAhead.LABEL.entrySet())
+            change
+                    .getAsset()
+                    .getLabelsMap()
+                    .entrySet()
+                    .containsAll(ReadyCopyPolicy.LABEL.entrySet())
                 || labelled.stream().anyMatch(asset -> asset.getId().equals(change.getId()));
       }
     }
@@ -89,7 +94,7 @@ public final class NewestAssets {
   private void add(Asset asset) {
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
         && asset.getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
-      (SetContent.isSet(asset) ? sets : images).put(asset.getId(), asset);
+      (SetWithManifest.isSet(asset) ? sets : images).put(asset.getId(), asset);
     }
   }
 

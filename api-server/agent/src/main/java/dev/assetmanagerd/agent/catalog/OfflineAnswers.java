@@ -1,22 +1,22 @@
 package dev.assetmanagerd.agent.catalog;
 
 import com.google.common.collect.Comparators;
-import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.cluster.FailoverCall;
-import dev.assetmanagerd.agent.cluster.Nodes;
+import dev.assetmanagerd.agent.cluster.NodeSelector;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.text.DurationText;
@@ -44,9 +44,9 @@ public final class OfflineAnswers {
   /** Leaves time for the answer to reach a caller before its deadline. */
   private static final Duration MARGIN = Duration.ofMillis(300);
 
-  private final Cluster cluster;
+  private final ClusterClient cluster;
   private final OfflineCatalog catalog;
-  private final StateFile file;
+  private final CatalogStateFile file;
   private final AssetFiles files;
   private final Duration limit;
   private final LongAdder count = new LongAdder();
@@ -64,7 +64,11 @@ public final class OfflineAnswers {
    * @param limit OFFLINE_STARTS
    */
   public OfflineAnswers(
-      Cluster cluster, OfflineCatalog catalog, StateFile file, AssetFiles files, Duration limit) {
+      ClusterClient cluster,
+      OfflineCatalog catalog,
+      CatalogStateFile file,
+      AssetFiles files,
+      Duration limit) {
     this.cluster = cluster;
     this.catalog = catalog;
     this.file = file;
@@ -113,11 +117,11 @@ public final class OfflineAnswers {
   }
 
   /** Marks and counts an answer of this host's own. */
-  public <S> Nodes.Reply<S> reply(CallScope scope, S message) {
+  public <S> NodeSelector.Reply<S> reply(CallScope scope, S message) {
     if (scope.answersOffline(catalog.age().orElse(Duration.ZERO))) {
       count.increment();
     }
-    return new Nodes.Reply<>(message, new Metadata(), "");
+    return new NodeSelector.Reply<>(message, new Metadata(), "");
   }
 
   /**
@@ -125,8 +129,10 @@ public final class OfflineAnswers {
    *
    * @param local makes the answer with the methods below
    */
-  public <S> CompletableFuture<Nodes.Reply<S>> either(
-      CallScope scope, Supplier<CompletableFuture<Nodes.Reply<S>>> online, Supplier<S> local) {
+  public <S> CompletableFuture<NodeSelector.Reply<S>> either(
+      CallScope scope,
+      Supplier<CompletableFuture<NodeSelector.Reply<S>>> online,
+      Supplier<S> local) {
     return either(scope, online, local, answer -> false);
   }
 
@@ -134,12 +140,12 @@ public final class OfflineAnswers {
    * Like the method above, but an answer that is known to be outdated comes only when the caller's
    * time is up.
    */
-  public <S> CompletableFuture<Nodes.Reply<S>> either(
+  public <S> CompletableFuture<NodeSelector.Reply<S>> either(
       CallScope scope,
-      Supplier<CompletableFuture<Nodes.Reply<S>>> online,
+      Supplier<CompletableFuture<NodeSelector.Reply<S>>> online,
       Supplier<S> local,
       Predicate<S> outdated) {
-    CompletableFuture<Nodes.Reply<S>> result = new CompletableFuture<>();
+    CompletableFuture<NodeSelector.Reply<S>> result = new CompletableFuture<>();
     Supplier<S> unlessOutdated =
         () -> {
           S answer = local.get();
@@ -152,7 +158,7 @@ public final class OfflineAnswers {
     if (cluster.nodes().outage().isPresent() && answer(scope, unlessOutdated, result).isEmpty()) {
       return result;
     }
-    CompletableFuture<Nodes.Reply<S>> call = online.get();
+    CompletableFuture<NodeSelector.Reply<S>> call = online.get();
     if (call.isDone() && !call.isCompletedExceptionally()) {
       return call;
     }
@@ -193,8 +199,8 @@ public final class OfflineAnswers {
   private <S> void ended(
       CallScope scope,
       Supplier<S> local,
-      CompletableFuture<Nodes.Reply<S>> result,
-      Nodes.Reply<S> reply,
+      CompletableFuture<NodeSelector.Reply<S>> result,
+      NodeSelector.Reply<S> reply,
       @Nullable Throwable failure) {
     if (failure == null) {
       result.complete(reply);
@@ -219,7 +225,7 @@ public final class OfflineAnswers {
 
   /** Completes the result if this host can answer. Otherwise returns why it cannot. */
   private <S> Optional<String> answer(
-      CallScope scope, Supplier<S> local, CompletableFuture<Nodes.Reply<S>> result) {
+      CallScope scope, Supplier<S> local, CompletableFuture<NodeSelector.Reply<S>> result) {
     Optional<String> refusal = refusal(scope);
     if (refusal.isPresent() || result.isDone()) {
       return refusal;
@@ -234,7 +240,7 @@ public final class OfflineAnswers {
 
   /** The available asset of an id or a channel, if this host has its bytes. */
   public KnownAsset asset(String reference) {
-    if (Fields.vmOf(reference).isPresent()) {
+    if (FieldChecks.vmOf(reference).isPresent()) {
       throw new Unknown(
           "another host may have a newer snapshot of "
               + ApiErrors.quoted(reference)
@@ -250,7 +256,7 @@ public final class OfflineAnswers {
   }
 
   private boolean isHere(Asset asset) {
-    if (!SetContent.isSet(asset)) {
+    if (!SetWithManifest.isSet(asset)) {
       return files.needsNoFetch(asset);
     }
     return catalog
@@ -261,7 +267,7 @@ public final class OfflineAnswers {
         .isPresent();
   }
 
-  private boolean isHere(SetContent set, Variant variant) {
+  private boolean isHere(SetWithManifest set, Variant variant) {
     return variant.getFilesList().stream()
         .filter(member -> !new SetFiles(files).isExpanded(member))
         .flatMap(member -> set.idsOf(member).stream())
@@ -279,7 +285,7 @@ public final class OfflineAnswers {
     return references.size() == 1
         ? catalog
             .find(references.get(0))
-            .filter(known -> SetContent.isSet(known.getAsset()))
+            .filter(known -> SetWithManifest.isSet(known.getAsset()))
             .map(set -> withMembers(List.of(set)))
         : Optional.empty();
   }

@@ -13,8 +13,8 @@ import dev.assetmanagerd.agent.v1.SnapshotRecords;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.channel.v1.Channel;
-import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.vm.v1.Erasure;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 public final class OfflineCatalog {
 
   @GuardedBy("this")
-  private final KnownAssets assets = new KnownAssets();
+  private final CatalogAssets assets = new CatalogAssets();
 
   /** The ids of the snapshots whose last change is not saved yet. */
   @GuardedBy("this")
@@ -57,16 +57,16 @@ public final class OfflineCatalog {
   private final Map<String, Asset> unreported = new HashMap<>();
 
   @GuardedBy("this")
-  private final AssetUses uses = new AssetUses(assets);
+  private final AssetUsageTracker uses = new AssetUsageTracker(assets);
 
   @GuardedBy("this")
   private final Set<String> stale = new HashSet<>();
 
   @GuardedBy("this")
-  private final KnownChannels channels = new KnownChannels();
+  private final CatalogChannels channels = new CatalogChannels();
 
   @GuardedBy("this")
-  private final MissingAssets missing = new MissingAssets();
+  private final UnlistedAssets missing = new UnlistedAssets();
 
   @GuardedBy("this")
   private final LeasedAssets leased = new LeasedAssets();
@@ -75,7 +75,7 @@ public final class OfflineCatalog {
   private List<String> members;
 
   @GuardedBy("this")
-  private final RecentChanges changes = new RecentChanges();
+  private final RecentAssetChanges changes = new RecentAssetChanges();
 
   @GuardedBy("this")
   private long version;
@@ -120,18 +120,18 @@ public final class OfflineCatalog {
   /** Notes that an asset has come, gone, or become stale. */
   private synchronized void changed(KnownAsset known) {
     Asset asset = known.getAsset();
-    if (KnownAssets.isSnapshot(known)) {
+    if (CatalogAssets.isSnapshot(known)) {
       unsaved.add(asset.getId());
       unreported.put(asset.getChecksum(), asset);
     }
-    version += !KnownAssets.isSnapshot(known) || isWanted(asset) ? 1 : 0;
+    version += !CatalogAssets.isSnapshot(known) || isWanted(asset) ? 1 : 0;
   }
 
   /** Whether the host's plan may name an asset. */
   private synchronized boolean isWanted(Asset asset) {
     String id = asset.getId();
     return leased.contains(id)
-        || asset.getLabelsMap().entrySet().containsAll(CopiesAhead.LABEL.entrySet())
+        || asset.getLabelsMap().entrySet().containsAll(ReadyCopyPolicy.LABEL.entrySet())
         || channels.refersTo(id);
   }
 
@@ -179,7 +179,7 @@ public final class OfflineCatalog {
   private synchronized boolean learn(String reference, KnownAsset known, long changesBefore) {
     String id = known.getAsset().getId();
     uses.use(id);
-    if (KnownAssets.isSnapshot(known)) {
+    if (CatalogAssets.isSnapshot(known)) {
       unreported.put(
           known.getAsset().getChecksum(), known.getAsset()); // its files may be fetched now
     }
@@ -326,7 +326,7 @@ public final class OfflineCatalog {
       } else if (now != null && hasSameBytes(now, old)) {
         missing.remove(old); // the next prepare finds the bytes, and gets their metadata
       } else if (missing.isOfThisCluster(old)
-          && (KnownAssets.isSnapshot(old) || !deleted.contains(checksum))) {
+          && (CatalogAssets.isSnapshot(old) || !deleted.contains(checksum))) {
         // Each save replaces a snapshot, and hardly any comes back.
         missing.remove(old);
         purged.add(checksum);
@@ -409,12 +409,13 @@ public final class OfflineCatalog {
   }
 
   /** The content of a set, even if that is stale; empty if this program cannot read it. */
-  public Optional<SetContent> set(String id) {
+  public Optional<SetWithManifest> set(String id) {
     try {
       return lastKnown(id)
-          .filter(known -> SetContent.isSet(known.getAsset()))
+          .filter(known -> SetWithManifest.isSet(known.getAsset()))
           .map(
-              known -> SetContent.of(known.getAsset(), known.getMetadata(), known.getMembersMap()));
+              known ->
+                  SetWithManifest.of(known.getAsset(), known.getMetadata(), known.getMembersMap()));
     } catch (StatusRuntimeException e) {
       return Optional.empty();
     }
@@ -501,7 +502,7 @@ public final class OfflineCatalog {
     SnapshotRecords.Builder records =
         SnapshotRecords.newBuilder().addAllIds(all ? List.of() : unsaved);
     (all ? assets.snapshots().stream() : unsaved.stream().flatMap(id -> lastKnown(id).stream()))
-        .filter(known -> KnownAssets.isSnapshot(known) && !isStale(known.getAsset()))
+        .filter(known -> CatalogAssets.isSnapshot(known) && !isStale(known.getAsset()))
         .forEach(records::addAssets);
     unsaved.clear();
     return records;

@@ -1,14 +1,14 @@
 package dev.assetmanagerd.agent.cluster;
 
 import com.google.rpc.Code;
-import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.base.Backoff;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -42,21 +42,21 @@ public final class FailoverCall<Q, S> {
   /** The Go clients wait 30 s, and a last search for a node may take 3.4 s. */
   public static final Duration LONGEST_TIMEOUT = Duration.ofSeconds(25);
 
-  private final Nodes nodes;
+  private final NodeSelector nodes;
   private final ScheduledExecutorService timer;
   private final MethodDescriptor<Q, S> method;
   private final Q request;
   private final Metadata headers;
-  private final MethodRule rule;
+  private final MethodAccessRule rule;
   private final Context context = Context.current();
   private final Duration timeout = timeout();
-  private final CompletableFuture<Nodes.Reply<S>> result = new CompletableFuture<>();
+  private final CompletableFuture<NodeSelector.Reply<S>> result = new CompletableFuture<>();
 
   /** Runs all steps, one at a time, on the threads that cause them. */
   private final SynchronizationContext steps =
       new SynchronizationContext((thread, failure) -> result.completeExceptionally(failure));
 
-  private final Map<String, CompletableFuture<Nodes.Reply<S>>> attempts = new HashMap<>();
+  private final Map<String, CompletableFuture<NodeSelector.Reply<S>>> attempts = new HashMap<>();
   private @Nullable Future<?> nextCheck;
   private Deadline giveUp = Deadlines.after(timeout);
   private int failures;
@@ -65,7 +65,7 @@ public final class FailoverCall<Q, S> {
 
   /** Must run in the context of the caller, whose deadline and trace the attempts get. */
   FailoverCall(
-      Nodes nodes,
+      NodeSelector nodes,
       ScheduledExecutorService timer,
       MethodDescriptor<Q, S> method,
       Q request,
@@ -75,18 +75,18 @@ public final class FailoverCall<Q, S> {
     this.method = method;
     this.request = request;
     this.headers = headers;
-    this.rule = MethodRule.of(method);
+    this.rule = MethodAccessRule.of(method);
   }
 
   /** How long the call of the current caller is repeated. */
   public static Duration timeout() {
-    return Context.current().getDeadline() != null || Answers.earlyHeadersForGo().isPresent()
+    return Context.current().getDeadline() != null || UnaryResponses.earlyHeadersForGo().isPresent()
         ? LONGEST_TIMEOUT
-        : Answers.DEFAULT_TIMEOUT;
+        : UnaryResponses.DEFAULT_TIMEOUT;
   }
 
   /** Cancelling the future ends all attempts. */
-  CompletableFuture<Nodes.Reply<S>> start(String firstNode) {
+  CompletableFuture<NodeSelector.Reply<S>> start(String firstNode) {
     var unused = result.whenComplete((reply, failure) -> steps.execute(this::cleanUp));
     steps.execute(
         () -> {
@@ -102,7 +102,7 @@ public final class FailoverCall<Q, S> {
   }
 
   private void send(String node) {
-    SentTracer tracer = new SentTracer();
+    RequestSentTracer tracer = new RequestSentTracer();
     context.run(
         () -> {
           var attempt = nodes.call(node, method, request, headers, context.getDeadline(), tracer);
@@ -114,7 +114,10 @@ public final class FailoverCall<Q, S> {
   }
 
   private void ended(
-      String node, SentTracer tracer, Nodes.Reply<S> reply, @Nullable Throwable failure) {
+      String node,
+      RequestSentTracer tracer,
+      NodeSelector.Reply<S> reply,
+      @Nullable Throwable failure) {
     if (result.isDone()) {
       return;
     }
@@ -133,7 +136,7 @@ public final class FailoverCall<Q, S> {
     outcomeUnknown |= rule.changes() && tracer.sent() && failed.outcomeUnknown();
     lastFailure = error;
     if (outcomeUnknown && !rule.repeatable()) {
-      fail(node + ": " + Nodes.reason(error));
+      fail(node + ": " + NodeSelector.reason(error));
     } else if (overloaded) {
       checkAfter(CHECK_INTERVAL);
     } else {
@@ -169,7 +172,7 @@ public final class FailoverCall<Q, S> {
       // After so long, it is an outage and no election: callers need not wait to hear that.
       if (giveUp.isExpired()
           || (attempts.isEmpty() && nodes.silence().compareTo(LONGEST_TIMEOUT) > 0)) {
-        fail(Nodes.reason(failure));
+        fail(NodeSelector.reason(failure));
       } else {
         checkAfter(RETRIES.pause(failures++));
       }
@@ -182,7 +185,7 @@ public final class FailoverCall<Q, S> {
       checkAfter(CHECK_INTERVAL);
     } else if (giveUp.isExpired() && lastFailure != null && attempts.isEmpty()) {
       if (outcomeUnknown || lastFailure.getStatus().getCode() != Status.Code.RESOURCE_EXHAUSTED) {
-        fail(Nodes.reason(lastFailure));
+        fail(NodeSelector.reason(lastFailure));
       } else {
         result.completeExceptionally(lastFailure);
       }

@@ -1,13 +1,13 @@
 package dev.assetmanagerd.agent.cluster;
 
-import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
-import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
+import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import io.grpc.ClientCall;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -25,21 +25,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
   private final ServerCall<Q, S> caller;
-  private final Nodes nodes;
+  private final NodeSelector nodes;
   private final Metadata headers;
   private final Context context = Context.current();
   private final SynchronizationContext steps =
       new SynchronizationContext((thread, failure) -> fail(failure));
-  private final CompletableFuture<Nodes.Reply<PingResponse>> ping;
+  private final CompletableFuture<NodeSelector.Reply<PingResponse>> ping;
   private @Nullable ClientCall<Q, S> onward;
   private boolean halfClosed;
   private boolean wantsRequest;
   private boolean wantsResponse;
 
-  public StreamForwarding(ServerCall<Q, S> caller, Metadata received, Cluster cluster) {
+  public StreamForwarding(ServerCall<Q, S> caller, Metadata received, ClusterClient cluster) {
     this.caller = caller;
     this.nodes = cluster.nodes();
-    this.headers = Cluster.passedOn(caller.getMethodDescriptor(), received);
+    this.headers = ClusterClient.passedOn(caller.getMethodDescriptor(), received);
     this.ping =
         cluster.call(
             AgentServiceGrpc.getPingMethod(), PingRequest.getDefaultInstance(), new Metadata());
@@ -52,7 +52,7 @@ public final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
     return this;
   }
 
-  private void begin(Nodes.Reply<PingResponse> pinged, @Nullable Throwable failure) {
+  private void begin(NodeSelector.Reply<PingResponse> pinged, @Nullable Throwable failure) {
     // A node that refuses the ping will say what it thinks of the call itself.
     if (failure != null && (ping.isCancelled() || CallFailure.of(failure).isNodeFailure())) {
       fail(failure);
@@ -60,7 +60,8 @@ public final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
     }
     String node = failure == null ? pinged.node() : nodes.home();
     ClientCall<Q, S> call =
-        nodes.newCall(node, caller.getMethodDescriptor(), context.getDeadline(), new SentTracer());
+        nodes.newCall(
+            node, caller.getMethodDescriptor(), context.getDeadline(), new RequestSentTracer());
     onward = call;
     call.start(new Responses(node), headers);
     call.request(1);
@@ -166,12 +167,13 @@ public final class StreamForwarding<Q, S> extends ServerCall.Listener<Q> {
           trailers.keys().isEmpty()
               && status.getCode() != Status.Code.DEADLINE_EXCEEDED
               && CallFailure.of(status.asException()).isNodeFailure();
-      if (broken && MethodRule.of(caller.getMethodDescriptor()).changes()) {
+      if (broken && MethodAccessRule.of(caller.getMethodDescriptor()).changes()) {
         trailers.put(ApiErrors.OUTCOME, "unknown");
       }
       Status outcome =
           broken
-              ? Status.UNAVAILABLE.withDescription(node + ": " + Nodes.reason(status.asException()))
+              ? Status.UNAVAILABLE.withDescription(
+                  node + ": " + NodeSelector.reason(status.asException()))
               : status;
       steps.execute(() -> caller.close(outcome, trailers));
     }

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.cluster;
 
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.ForwardedHeaders;
+import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.Status;
@@ -26,7 +26,7 @@ public final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
   public static final Set<String> EXTENDED = Set.of("QueryAssets");
 
   private final ServerCall<Q, S> call;
-  private final Function<Q, CompletableFuture<Nodes.Reply<S>>> answer;
+  private final Function<Q, CompletableFuture<NodeSelector.Reply<S>>> answer;
   private final ScheduledExecutorService timer;
   private @Nullable Q request;
   private @Nullable CompletableFuture<?> pending;
@@ -34,7 +34,7 @@ public final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
 
   public UnaryForwarding(
       ServerCall<Q, S> call,
-      Function<Q, CompletableFuture<Nodes.Reply<S>>> answer,
+      Function<Q, CompletableFuture<NodeSelector.Reply<S>>> answer,
       ScheduledExecutorService timer) {
     this.call = call;
     this.answer = answer;
@@ -49,7 +49,7 @@ public final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
 
   @Override
   public void onHalfClose() {
-    CompletableFuture<Nodes.Reply<S>> reply;
+    CompletableFuture<NodeSelector.Reply<S>> reply;
     try {
       reply = answer.apply(Objects.requireNonNull(request, "the front sends one message"));
     } catch (RuntimeException e) {
@@ -57,13 +57,13 @@ public final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
     }
     pending = reply;
     Optional<Future<?>> early =
-        Answers.earlyHeadersForGo()
+        UnaryResponses.earlyHeadersForGo()
             .filter(any -> EXTENDED.contains(call.getMethodDescriptor().getBareMethodName()))
             .map(
                 send ->
                     timer.schedule(
                         () -> unlessEnded(send),
-                        Answers.DEFAULT_TIMEOUT.toNanos(),
+                        UnaryResponses.DEFAULT_TIMEOUT.toNanos(),
                         TimeUnit.NANOSECONDS));
     var unused =
         reply.whenComplete(
@@ -79,7 +79,7 @@ public final class UnaryForwarding<Q, S> extends ServerCall.Listener<Q> {
     }
   }
 
-  private synchronized void end(Nodes.Reply<S> reply, @Nullable Throwable failure) {
+  private synchronized void end(NodeSelector.Reply<S> reply, @Nullable Throwable failure) {
     ended = true;
     if (failure == null) {
       call.sendHeaders(ForwardedHeaders.ours(reply.headers()));

@@ -3,8 +3,8 @@ package dev.assetmanagerd.agent.image;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.cache.CacheLoader;
 import com.google.common.cache.LoadingCache;
-import dev.assetmanagerd.agent.cluster.Bucket;
-import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.cluster.PresignedBucketClient;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.agent.v1.FindPeersRequest;
@@ -16,17 +16,17 @@ import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.GetChannelRequest;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.cluster.peer.PeerChannel;
-import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.cluster.peer.connection.PeerConnection;
+import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.BlobPart;
+import dev.assetmanagerd.storage.cache.BlobRangeRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.CacheCounters;
 import dev.assetmanagerd.telemetry.Meters;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
@@ -60,16 +60,16 @@ public final class BlobSources implements AutoCloseable {
 
   final PeerProbes probes;
   final CacheCounters counters;
-  private final Cluster cluster;
+  private final ClusterClient cluster;
   private final String hostId;
   private final boolean askPeers;
-  private final LoadingCache<String, PeerChannel> peers;
+  private final LoadingCache<String, PeerConnection> peers;
 
   public BlobSources(
-      Cluster cluster,
+      ClusterClient cluster,
       String hostId,
       boolean askPeers,
-      ChannelSecurity toPeers,
+      ConnectionSecurity toPeers,
       CacheCounters counters,
       Meters meters) {
     this.counters = counters;
@@ -79,9 +79,9 @@ public final class BlobSources implements AutoCloseable {
     this.peers =
         CacheBuilder.newBuilder()
             .expireAfterAccess(CHANNEL_IDLE)
-            .<String, PeerChannel>removalListener(
+            .<String, PeerConnection>removalListener(
                 removed -> Objects.requireNonNull(removed.getValue()).retire())
-            .build(CacheLoader.from(address -> new PeerChannel(address, toPeers)));
+            .build(CacheLoader.from(address -> new PeerConnection(address, toPeers)));
     this.probes = new PeerProbes(this::probe, meters);
   }
 
@@ -116,13 +116,13 @@ public final class BlobSources implements AutoCloseable {
    */
   public List<BlobSource> of(Asset asset, BooleanSupplier urgent) {
     List<BlobSource> sources = new ArrayList<>();
-    Bucket bucket = cluster.bucket();
+    PresignedBucketClient bucket = cluster.bucket();
     boolean direct =
         bucket.isOffered()
             && Sha256.isUniqueLocation(asset.getLocation())
             && cluster.nodes().outage().isEmpty();
     if (direct && bucket.isUsable()) {
-      sources.add(new BucketSource(cluster, asset));
+      sources.add(new BucketBlobSource(cluster, asset));
     }
     // The other sources look for peers only when their turn has come.
     AtomicBoolean uncounted = new AtomicBoolean(direct);
@@ -135,9 +135,9 @@ public final class BlobSources implements AutoCloseable {
           return withPeers ? peersOf(asset) : List.of();
         };
     if (askPeers) {
-      sources.add(new SwarmSource("swarm", this, asset, urgent, () -> search.apply(true)));
+      sources.add(new PeerAgentBlobSource("swarm", this, asset, urgent, () -> search.apply(true)));
     }
-    sources.add(new SwarmSource("node", this, asset, urgent, () -> search.apply(false)));
+    sources.add(new PeerAgentBlobSource("node", this, asset, urgent, () -> search.apply(false)));
     return sources;
   }
 
@@ -180,7 +180,7 @@ public final class BlobSources implements AutoCloseable {
    * @param part null for the block index
    */
   PeerBlobStream atPeer(
-      String address, ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
+      String address, ReadCachedBlobRequest.Builder request, @Nullable BlobRangeRequest part)
       throws IOException {
     CallOptions options = CallOptions.DEFAULT.withDeadline(Deadlines.after(STREAM_TIMEOUT));
     return open(
@@ -195,7 +195,7 @@ public final class BlobSources implements AutoCloseable {
   }
 
   /** Opens a range at a node, and changes the node if that one has failed. */
-  PeerBlobStream atNode(ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
+  PeerBlobStream atNode(ReadCachedBlobRequest.Builder request, @Nullable BlobRangeRequest part)
       throws IOException {
     try {
       return atNode(cluster.nodes().home(), request, part);
@@ -208,7 +208,7 @@ public final class BlobSources implements AutoCloseable {
     }
     try {
       return atNode(
-          Cluster.await(
+          ClusterClient.await(
                   cluster.call(
                       AgentServiceGrpc.getPingMethod(),
                       PingRequest.getDefaultInstance(),
@@ -222,7 +222,7 @@ public final class BlobSources implements AutoCloseable {
   }
 
   private PeerBlobStream atNode(
-      String node, ReadCachedBlobRequest.Builder request, @Nullable BlobPart part)
+      String node, ReadCachedBlobRequest.Builder request, @Nullable BlobRangeRequest part)
       throws IOException {
     var call =
         cluster
@@ -231,7 +231,7 @@ public final class BlobSources implements AutoCloseable {
                 node,
                 BlobServiceGrpc.getReadBlobMethod(),
                 Deadlines.after(STREAM_TIMEOUT),
-                new SentTracer());
+                new RequestSentTracer());
     // A node may have to wait for its store, and there is nobody else to ask.
     return open(
         node,
@@ -245,7 +245,7 @@ public final class BlobSources implements AutoCloseable {
       String address,
       ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call,
       ReadCachedBlobRequest.Builder request,
-      @Nullable BlobPart part,
+      @Nullable BlobRangeRequest part,
       Duration timeout)
       throws IOException {
     PeerBlobStream stream = new PeerBlobStream(address, call, timeout);

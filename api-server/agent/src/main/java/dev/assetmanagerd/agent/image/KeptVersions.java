@@ -3,13 +3,13 @@ package dev.assetmanagerd.agent.image;
 import com.google.common.collect.Comparators;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
-import dev.assetmanagerd.agent.cluster.Cluster;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.LastVersions;
 import dev.assetmanagerd.host.files.LastVersions.Version;
-import dev.assetmanagerd.host.files.PageTables;
+import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.storage.cache.BlobCache;
@@ -34,7 +34,7 @@ public final class KeptVersions {
   private final LastVersions versions;
   private final SetFiles stored;
   private final OfflineCatalog catalog;
-  private final Cluster cluster;
+  private final ClusterClient cluster;
   private final BlobCache cache;
 
   /** A confined host may not ask about VMs that have left it, so it keeps no expired versions. */
@@ -49,7 +49,7 @@ public final class KeptVersions {
   public KeptVersions(
       AssetFiles files,
       OfflineCatalog catalog,
-      Cluster cluster,
+      ClusterClient cluster,
       BlobCache cache,
       boolean confined) {
     this.confined = confined;
@@ -73,7 +73,7 @@ public final class KeptVersions {
     for (KnownAsset known : Lists.reverse(newest)) {
       catalog.set(known.getAsset().getId()).stream()
           .flatMap(set -> Manifests.files(set.manifest()).stream())
-          .filter(file -> cache.has(PageTables.nameOf(file)))
+          .filter(file -> cache.has(PageHashTableCache.nameOf(file)))
           .forEach(file -> versions.remember(known.getAsset(), known.getSnapshot(), file));
     }
   }
@@ -86,7 +86,7 @@ public final class KeptVersions {
             file ->
                 stored.canClone()
                     ? SetFiles.derivedNames(file).stream()
-                    : Stream.of(PageTables.nameOf(file).hex()));
+                    : Stream.of(PageHashTableCache.nameOf(file).hex()));
   }
 
   /**
@@ -104,7 +104,8 @@ public final class KeptVersions {
     expired.forEach(
         (saveId, files) -> {
           if (!confined
-              && files.stream().anyMatch(version -> cache.has(PageTables.nameOf(version.file())))
+              && files.stream()
+                  .anyMatch(version -> cache.has(PageHashTableCache.nameOf(version.file())))
               && mayExist(files.get(0))) {
             confirmed.add(saveId);
           } else {

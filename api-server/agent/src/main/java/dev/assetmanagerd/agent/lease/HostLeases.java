@@ -2,11 +2,11 @@ package dev.assetmanagerd.agent.lease;
 
 import com.google.common.cache.CacheBuilder;
 import com.google.rpc.Code;
-import dev.assetmanagerd.agent.catalog.ClusterAssets;
+import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
 import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
-import dev.assetmanagerd.agent.cluster.Cluster;
-import dev.assetmanagerd.agent.cluster.Nodes.Reply;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.cluster.NodeSelector.Reply;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.PendingLease;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
@@ -17,12 +17,12 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.base.Ulids;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.lease.LeaseLimits;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.settings.LeaseLimits;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -41,17 +41,17 @@ import java.util.function.Supplier;
 
 /**
  * AcquireAsset and ReleaseAsset, for callers that never retry. If the cluster does not answer, the
- * call goes into the {@link LeaseQueue}. The agent chooses the id of each lease, so the lease is
- * the same whether the first attempt or the queue makes it. Thread-safe.
+ * call goes into the {@link OfflineLeaseQueue}. The agent chooses the id of each lease, so the
+ * lease is the same whether the first attempt or the queue makes it. Thread-safe.
  */
 public final class HostLeases {
   /** Go clients wait 10 s for the headers, and only those can carry a typed error. */
   private static final Duration GO_TIMEOUT = Duration.ofSeconds(9);
 
-  private final Cluster cluster;
+  private final ClusterClient cluster;
   private final OfflineCatalog catalog;
   private final OfflineAnswers offline;
-  private final LeaseQueue queue;
+  private final OfflineLeaseQueue queue;
   private final boolean offlineLeases;
   private final Executor disk;
   private final Clock clock;
@@ -66,7 +66,11 @@ public final class HostLeases {
           .asMap();
 
   public HostLeases(
-      ClusterAssets assets, LeaseQueue queue, boolean offlineLeases, Executor disk, Clock clock) {
+      ClusterAssetResolver assets,
+      OfflineLeaseQueue queue,
+      boolean offlineLeases,
+      Executor disk,
+      Clock clock) {
     this.clock = clock;
     this.cluster = assets.cluster();
     this.catalog = assets.catalog();
@@ -79,13 +83,13 @@ public final class HostLeases {
   public CompletableFuture<Reply<AcquireAssetResponse>> acquire(
       CallScope scope, AcquireAssetRequest request, Metadata received) {
     var method = AssetManagerServiceGrpc.getAcquireAssetMethod();
-    String reference = Fields.idOrChannel("asset_id", request.getAssetId());
-    Fields.requiredText("acquired_by", request.getAcquiredBy(), Fields.MAX_NAME_CHARS);
-    Fields.seconds("ttl_seconds", request.getTtlSeconds());
+    String reference = FieldChecks.idOrChannel("asset_id", request.getAssetId());
+    FieldChecks.requiredText("acquired_by", request.getAcquiredBy(), FieldChecks.MAX_NAME_CHARS);
+    FieldChecks.seconds("ttl_seconds", request.getTtlSeconds());
     if (scope.sessionId().isPresent()) {
       LeaseLimits.noTtlInSession("ttl_seconds", request.getTtlSeconds());
     }
-    Metadata headers = Cluster.passedOn(method, received);
+    Metadata headers = ClusterClient.passedOn(method, received);
     Optional<String> key =
         scope.idempotencyKey().map(text -> text + " " + reference + " " + request.getAcquiredBy());
     Optional<PendingLease> repeated = key.flatMap(queue::withCallerKey);
@@ -100,13 +104,13 @@ public final class HostLeases {
         PendingLease.newBuilder()
             .setLeaseId(ids.next(clock.millis()))
             .setAcquire(request)
-            .putAllHeaders(LeaseQueue.keep(headers))
+            .putAllHeaders(OfflineLeaseQueue.keep(headers))
             .setCallerKey(key.orElse(""))
             .setIdempotencyKey(key.map(any -> headers.get(CallHeaders.IDEMPOTENCY_KEY)).orElse(""))
             .setReference(reference)
             .build();
     headers.put(CallHeaders.LEASE_ID, lease.getLeaseId());
-    if (key.isEmpty() && !Fields.isChannel(reference)) {
+    if (key.isEmpty() && !FieldChecks.isChannel(reference)) {
       // With the queue's key, an attempt that arrives late cannot bring back a released lease.
       headers.discardAll(CallHeaders.IDEMPOTENCY_KEY);
       headers.put(CallHeaders.IDEMPOTENCY_KEY, lease.getLeaseId());
@@ -170,11 +174,11 @@ public final class HostLeases {
   public CompletableFuture<Reply<ReleaseAssetResponse>> release(
       CallScope scope, ReleaseAssetRequest request, Metadata received) {
     var method = AssetManagerServiceGrpc.getReleaseAssetMethod();
-    String id = Fields.id("lease_id", request.getLeaseId());
-    Metadata headers = Cluster.passedOn(method, received);
+    String id = FieldChecks.id("lease_id", request.getLeaseId());
+    Metadata headers = ClusterClient.passedOn(method, received);
     Function<Boolean, ReleaseAssetResponse> enqueue =
         sent -> {
-          queue.release(id, LeaseQueue.keep(headers));
+          queue.release(id, OfflineLeaseQueue.keep(headers));
           return ReleaseAssetResponse.getDefaultInstance();
         };
     if (queue.has(id)) {
@@ -219,7 +223,7 @@ public final class HostLeases {
    */
   private <S> CompletableFuture<Reply<S>> orFailed(
       CompletableFuture<Reply<S>> call, Runnable undo) {
-    if (Answers.earlyHeadersForGo().isPresent()) {
+    if (UnaryResponses.earlyHeadersForGo().isPresent()) {
       var unused = call.orTimeout(GO_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
     }
     return call.exceptionallyCompose(

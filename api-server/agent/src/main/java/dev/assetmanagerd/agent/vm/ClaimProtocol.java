@@ -16,7 +16,7 @@ import java.util.Optional;
  *
  * @param host this agent's HOST_ID
  */
-record ClaimProtocol(String host, Ownership.Registry registry) {
+record ClaimProtocol(String host, VmOwnership.Registry registry) {
   enum Standing {
     HOLDS,
     /** It was released, perhaps by force, or its VM was deleted. This is final. */
@@ -92,7 +92,7 @@ record ClaimProtocol(String host, Ownership.Registry registry) {
         && answer.getHistory().getSupportsRuns()
         && answer.hasVm()
         && answer.getVm().getUid().equals(claim.getGrant().getUid())
-        && Ownership.isActive(claim)
+        && VmOwnership.isActive(claim)
         && !isForeign(claim);
   }
 

@@ -9,7 +9,7 @@ import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.Status;
@@ -64,8 +64,9 @@ class FailoverCallTest {
             .start();
     String address = "127.0.0.1:" + server.getPort();
     ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-    try (Nodes nodes =
-        new Nodes("cluster", "host", List.of(address), ChannelSecurity.PLAIN, Duration.ZERO)) {
+    try (NodeSelector nodes =
+        new NodeSelector(
+            "cluster", "host", List.of(address), ConnectionSecurity.PLAIN, Duration.ZERO)) {
       await()
           .atMost(Duration.ofMinutes(2))
           .ignoreExceptions()

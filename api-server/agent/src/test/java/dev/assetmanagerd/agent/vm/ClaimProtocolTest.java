@@ -102,7 +102,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   void releaseThatReachedAnEmptyClusterIsRepeated() throws Exception {
     ownership.release(prepare("/a"));
     cluster.exists = false;
-    assertThat(reports.trySend("vm")).isEqualTo(VmReports.Result.FAILED);
+    assertThat(reports.trySend("vm")).isEqualTo(VmStateReporter.Result.FAILED);
     cluster.exists = true;
     reports.send("vm");
     assertThat(cluster.vm.hasOwner()).isFalse();
@@ -234,7 +234,7 @@ class ClaimProtocolTest extends OwnershipFixture {
             ownership
                 .adopt("vm", directory("/a"), VmOptions.getDefaultInstance())
                 .getOwnershipToken())
-        .isEqualTo(Ownership.tokenOf(claim));
+        .isEqualTo(VmOwnership.tokenOf(claim));
     assertThat(cluster.claim).isEqualTo(claim.getId());
     assertThat(claim().getLastSave()).isEqualTo("s1");
   }

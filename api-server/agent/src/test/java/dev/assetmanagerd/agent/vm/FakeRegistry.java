@@ -1,6 +1,6 @@
 package dev.assetmanagerd.agent.vm;
 
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.Owner;
@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /** What a cluster knows of one VM. The real rules are tested with the state machine. */
-final class FakeRegistry implements Ownership.Registry {
+final class FakeRegistry implements VmOwnership.Registry {
   final List<HostState> received = new ArrayList<>();
   final Set<Long> ended = new HashSet<>();
   final Vm.Builder vm =

@@ -3,10 +3,10 @@ package dev.assetmanagerd.agent.vm;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.agent.snapshot.inventory.DirectoryRecords;
-import dev.assetmanagerd.agent.snapshot.journal.DurableSets;
-import dev.assetmanagerd.agent.snapshot.journal.JournalFiles;
-import dev.assetmanagerd.agent.snapshot.journal.SnapshotJournal;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.DurableSetFetcher;
+import dev.assetmanagerd.agent.save.journal.JournalFiles;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -18,7 +18,7 @@ import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import io.grpc.Status.Code;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,11 +42,11 @@ abstract class OwnershipFixture {
   String hostId = "here";
   String bootId = "boot";
   Clock clock = Clock.fixed(Instant.ofEpochSecond(1000), ZoneOffset.UTC);
-  SnapshotJournal journal;
-  Claims claims;
-  Ownership ownership;
-  VmReports reports;
-  Runs runs;
+  SaveJournal journal;
+  ClaimStore claims;
+  VmOwnership ownership;
+  VmStateReporter reports;
+  VmRunLifecycle runs;
 
   @BeforeEach
   void open() throws IOException {
@@ -63,17 +63,19 @@ abstract class OwnershipFixture {
         new AssetFiles(
             cache, asset -> List.of(), asset -> List.of(), asset -> "", SignatureCheck.none());
     journal =
-        new SnapshotJournal(
+        new SaveJournal(
             new JournalFiles(temp, temp.resolve("cache")),
-            new DurableSets(cache, new SetFiles(files), Duration.ofMinutes(1)),
-            new DirectoryRecords(
-                temp.resolve("directories"), new Placement(List.of(temp), clock), bootId),
+            new DurableSetFetcher(cache, new SetFiles(files), Duration.ofMinutes(1)),
+            new VmDirectoryRecords(
+                temp.resolve("directories"), new FilePlacer(List.of(temp), clock), bootId),
             FailPoints.off());
-    SpaceReserve disk = new SpaceReserve(temp.resolve("reserve"));
-    claims = new Claims(temp.resolve("claims"), disk, journal);
-    ownership = new Ownership(hostId, claims, journal, cluster, random);
-    reports = new VmReports(ownership, claims, journal, entry -> "", clock);
-    runs = new Runs(ownership, new AnsweredCalls(temp.resolve("calls"), disk, clock), bootId);
+    DiskSpaceReserve disk = new DiskSpaceReserve(temp.resolve("reserve"));
+    claims = new ClaimStore(temp.resolve("claims"), disk, journal);
+    ownership = new VmOwnership(hostId, claims, journal, cluster, random);
+    reports = new VmStateReporter(ownership, claims, journal, entry -> "", clock);
+    runs =
+        new VmRunLifecycle(
+            ownership, new IdempotentResponseStore(temp.resolve("calls"), disk, clock), bootId);
   }
 
   static DirectoryRecord directory(String path) {

@@ -38,7 +38,7 @@ class ArchiveMembersTest {
   /** Returns the warnings. */
   @CanIgnoreReturnValue
   private List<String> importWanted(String image, String disk, String platform) throws IOException {
-    try (ImportedFile file = new ImportedFile(directory, image, disk, platform)) {
+    try (ImportFileConverter file = new ImportFileConverter(directory, image, disk, platform)) {
       file.expect(type);
       file.fetch(directory.resolve("in").toString());
       var unused = file.convert();
@@ -101,7 +101,7 @@ class ArchiveMembersTest {
   void theExportOfAContainerWithoutAShellIsARootFileSystem() throws Exception {
     make("touch .dockerenv etc/hosts app; tar -cf in .dockerenv etc app");
 
-    try (ImportedFile file = new ImportedFile(directory, "", "", "")) {
+    try (ImportFileConverter file = new ImportFileConverter(directory, "", "", "")) {
       file.fetch(directory.resolve("in").toString());
       var unused = file.convert();
       assertThat(file.isContainerImage()).isTrue();

@@ -117,7 +117,7 @@ class RandomDisksTest {
   }
 
   private void assertImportIsExact() throws IOException {
-    try (ImportedFile file = new ImportedFile(temporary, "", "", "")) {
+    try (ImportFileConverter file = new ImportFileConverter(temporary, "", "", "")) {
       file.fetch(directory.resolve("in").toString());
       var unused = file.convert();
       assertThat(Files.mismatch(file.path(), directory.resolve("expected")))

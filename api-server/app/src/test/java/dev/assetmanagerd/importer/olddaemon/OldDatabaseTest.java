@@ -29,7 +29,7 @@ class OldDatabaseTest {
   private Path file;
 
   /** Collects the names of assets, the ids of leases, and the invalid rows. */
-  private static final class Collected implements OldRows {
+  private static final class Collected implements OldDatabaseRowSink {
     final List<String> names = new ArrayList<>();
     final List<String> leases = new ArrayList<>();
     final List<String> broken = new ArrayList<>();

@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
@@ -33,9 +33,9 @@ import picocli.CommandLine.Parameters;
       AgentCommands.RevokeCommand.class
     })
 public final class AgentCommands {
-  private static Table table(List<Agent> agents) {
-    Table table =
-        new Table(
+  private static TextTable table(List<Agent> agents) {
+    TextTable table =
+        new TextTable(
                 List.of(
                     "HOST",
                     "CONTACT",
@@ -43,28 +43,28 @@ public final class AgentCommands {
                     "CACHE",
                     "CACHE MAX",
                     "FILES",
-                    new Table.Worded("ANSWERED ALONE", "OFFLINE"),
+                    new TextTable.Worded("ANSWERED ALONE", "OFFLINE"),
                     "NODE",
                     "PEER ADDRESS",
                     "IDENTITY",
                     "LABELS"))
             .wideOnly("CACHE MAX", "FILES", "PEER ADDRESS", "IDENTITY")
-            .cut("VERSION");
+            .truncate("VERSION");
     for (Agent agent : agents) {
-      String ago = Table.span(Duration.ofSeconds(agent.getSilentMillis() / 1000)) + " ago";
+      String ago = TextTable.span(Duration.ofSeconds(agent.getSilentMillis() / 1000)) + " ago";
       long alone = agent.getOfflineAnswers();
       table.add(
           agent.getId(),
           agent.getConnected() ? ago : "lost " + ago,
           agent.getVersion(),
-          Table.size(agent.getCacheBytes()),
-          Table.size(agent.getCacheMaxBytes()),
+          TextTable.size(agent.getCacheBytes()),
+          TextTable.size(agent.getCacheMaxBytes()),
           agent.getCacheFiles(),
-          new Table.Worded(alone + (alone == 1 ? " call" : " calls"), Long.toString(alone)),
+          new TextTable.Worded(alone + (alone == 1 ? " call" : " calls"), Long.toString(alone)),
           agent.getNodeId(),
           agent.getPeerAddress(),
           agent.getIdentity(),
-          Table.labels(agent.getLabelsMap()));
+          TextTable.labels(agent.getLabelsMap()));
     }
     return table;
   }
@@ -91,14 +91,15 @@ public final class AgentCommands {
         err()
             .println(
                 "warning: agents may be missing, because these nodes did not answer: "
-                    + Table.shown(String.join(", ", response.getUnreachableNodeIdsList())));
+                    + TextTable.shown(String.join(", ", response.getUnreachableNodeIdsList())));
       }
       for (Agent agent : response.getAgentsList()) {
         agent
             .getWarningsList()
-            .forEach(text -> err().println(Table.shown("warning: " + agent.getId() + ": " + text)));
+            .forEach(
+                text -> err().println(TextTable.shown("warning: " + agent.getId() + ": " + text)));
       }
-      warn(VmText.atRisk(response, Clock.systemUTC().instant()));
+      warn(VmLocationText.atRisk(response, Clock.systemUTC().instant()));
       return print(response, table(response.getAgentsList()));
     }
   }
@@ -109,7 +110,7 @@ public final class AgentCommands {
         "Revokes a host's access immediately, for all certificates with its name.",
         "The host still owns its VMs until you release them with \"vm release " + "--force\"."
       })
-  static final class RevokeCommand extends ChangeCommand {
+  static final class RevokeCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "HOST", description = "The id of the host.")
     private String host = "";
 
@@ -138,12 +139,12 @@ public final class AgentCommands {
       var request = RevokeRequest.newBuilder().addSubjects(subject).setUndo(undo).build();
       return print(
           changeOnce(client, NodeClient.unary(RevocationServiceGrpc.getRevokeMethod(), request)),
-          (undo ? "accepted again: " : "revoked: ") + Table.shown(subject));
+          (undo ? "accepted again: " : "revoked: ") + TextTable.shown(subject));
     }
 
     /** A host's id is its own word, so only the name in its certificate can shut it out. */
     private String subject(List<Agent> agents, List<String> revoked) {
-      String byId = "host:" + Fields.id("HOST", host);
+      String byId = "host:" + FieldChecks.id("HOST", host);
       String identity =
           agents.stream()
               .filter(agent -> agent.getId().equals(host))
@@ -171,7 +172,7 @@ public final class AgentCommands {
         throw new CallFailedException(
             Status.Code.FAILED_PRECONDITION,
             "%s uses the certificate name %s, like other hosts; give each host a name of its own, or use \"certificate revoke FILE\""
-                .formatted(host, Table.shown(identity)));
+                .formatted(host, TextTable.shown(identity)));
       }
       return identity;
     }

@@ -4,9 +4,9 @@ import com.google.common.collect.Iterables;
 import com.google.common.io.ByteSource;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.archive.Archive;
-import dev.assetmanagerd.archive.Choices;
+import dev.assetmanagerd.archive.ArchiveEntrySuggestions;
 import dev.assetmanagerd.image.ImageContent;
-import dev.assetmanagerd.oci.ImageLayout;
+import dev.assetmanagerd.oci.OciImageLayout;
 import dev.assetmanagerd.packing.Decompression;
 import java.io.IOException;
 import java.io.InputStream;
@@ -64,7 +64,7 @@ record ArchiveContents(Archive archive) {
   }
 
   private Optional<String> root() {
-    RootFinder finder = new RootFinder();
+    RootfsDetector finder = new RootfsDetector();
     archive.files().forEach(finder::add);
     archive.links().keySet().forEach(name -> finder.add(name, ByteSource.empty()));
     return finder.root();
@@ -92,7 +92,7 @@ record ArchiveContents(Archive archive) {
    * Appliances have a manifest.json too, so an archive with a disk is not a container image. Nor is
    * a root file system that has one among its files.
    */
-  Optional<ImageLayout> layout() {
+  Optional<OciImageLayout> layout() {
     Optional<String> root = root();
     List<String> directories =
         names().stream()
@@ -105,12 +105,12 @@ record ArchiveContents(Archive archive) {
       return Optional.empty();
     }
     if (directories.size() > 1 && !directories.contains("")) {
-      throw ImportedFile.refused(
+      throw ImportFileConverter.refused(
           "the archive has images in several directories; unpack it, and run one of these"
               + " commands: "
-              + Choices.of("assetmanagerd asset import", directories));
+              + ArchiveEntrySuggestions.of("assetmanagerd asset import", directories));
     }
-    return Optional.of(new ImageLayout(archive, directories.get(0)));
+    return Optional.of(new OciImageLayout(archive, directories.get(0)));
   }
 
   static boolean isBootFile(AssetType type) {
@@ -132,7 +132,7 @@ record ArchiveContents(Archive archive) {
     List<String> disks =
         candidates().stream().filter(name -> root.filter(name::startsWith).isEmpty()).toList();
     if (disks.isEmpty() && root.isPresent()) {
-      throw ImportedFile.refused(
+      throw ImportFileConverter.refused(
           "a root file system must be at the top of a tar archive; unpack this one as root (a tar archive with `--numeric-owner --xattrs-include='*'`), and run "
               + packingCommand("./" + root.get()));
     }
@@ -141,7 +141,7 @@ record ArchiveContents(Archive archive) {
       disks = onlyFileWithDiskSuffix().filter(name -> !name.contains("boot/")).stream().toList();
     }
     if (disks.size() != 1) {
-      throw ImportedFile.refused(
+      throw ImportFileConverter.refused(
           "the archive has "
               + (disks.isEmpty()
                   ? "no container image, no root file system, and no file that is named like a disk"
@@ -153,7 +153,10 @@ record ArchiveContents(Archive archive) {
     if (other.isPresent()) {
       warnings.accept(
           "importing %s, but the archive also has %s. To confirm this choice, add %s"
-              .formatted(Choices.quoted(disk), other.get(), Choices.of("--disk", disks)));
+              .formatted(
+                  ArchiveEntrySuggestions.quoted(disk),
+                  other.get(),
+                  ArchiveEntrySuggestions.of("--disk", disks)));
       return disk;
     }
     String largest = largestOf(Iterables.concat(disks, names()));
@@ -161,12 +164,12 @@ record ArchiveContents(Archive archive) {
         .filter(name -> !name.equals(disk))
         .filter(name -> name.equals(largest) || ImageContent.of(head(file(name))).needsImport())
         .findFirst()
-        .map(name -> Choices.of("--disk", List.of(name, disk)))
+        .map(name -> ArchiveEntrySuggestions.of("--disk", List.of(name, disk)))
         .ifPresent(
             options ->
                 warnings.accept(
                     "only %s is named like a disk, but the archive has a larger file or another archive; pick one with %s"
-                        .formatted(Choices.quoted(disk), options)));
+                        .formatted(ArchiveEntrySuggestions.quoted(disk), options)));
     return disk;
   }
 
@@ -183,7 +186,10 @@ record ArchiveContents(Archive archive) {
     return names().stream()
         .filter(name -> !name.equals(disk) && isDisk(file(name)))
         .findFirst()
-        .map(name -> "another disk; for that, add " + Choices.of("--disk", List.of(name)));
+        .map(
+            name ->
+                "another disk; for that, add "
+                    + ArchiveEntrySuggestions.of("--disk", List.of(name)));
   }
 
   /** Returns the first of the largest files, or the empty name. */
@@ -205,11 +211,11 @@ record ArchiveContents(Archive archive) {
     return names().isEmpty()
         ? ""
         : "; pick a disk with one of "
-            + Choices.of("--disk", disks().isEmpty() ? names() : disks());
+            + ArchiveEntrySuggestions.of("--disk", disks().isEmpty() ? names() : disks());
   }
 
   static String packingCommand(String root) {
     return "`tar -C %s --xattrs -c . | assetmanagerd asset import -`"
-        .formatted(Choices.quoted(root));
+        .formatted(ArchiveEntrySuggestions.quoted(root));
   }
 }

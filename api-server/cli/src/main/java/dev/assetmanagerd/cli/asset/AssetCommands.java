@@ -12,9 +12,9 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.ListChannelsRequest;
 import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.ChangeCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -101,9 +101,9 @@ public final class AssetCommands {
       var content =
           client.read(ImageServiceGrpc.getInspectAssetMethod(), request, Duration.ofSeconds(3));
       if (!content.getWarning().isEmpty()) {
-        err.println("warning: " + Table.shown(content.getWarning()));
+        err.println("warning: " + TextTable.shown(content.getWarning()));
       }
-      return Optional.of(Table.shown(content.getDescription()));
+      return Optional.of(TextTable.shown(content.getDescription()));
     } catch (CallFailedException e) {
       return Optional.empty(); // the node is older, or the store is down
     }
@@ -115,8 +115,8 @@ public final class AssetCommands {
         names = "--type",
         required = true,
         paramLabel = "TYPE",
-        converter = Values.Types.class,
-        completionCandidates = Values.Types.class,
+        converter = OptionConverters.Types.class,
+        completionCandidates = OptionConverters.Types.class,
         description = "kernel, rootfs, initrd or disk-image.")
     AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
@@ -131,7 +131,7 @@ public final class AssetCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description = "A label. May be given several times.")
-    List<Values.Label> labels = new ArrayList<>();
+    List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Option(
         names = "--created-by",
@@ -167,7 +167,7 @@ public final class AssetCommands {
   @Command(
       name = "register",
       description = "Creates an asset from a file that is already in the cluster's store.")
-  static final class RegisterCommand extends ChangeCommand {
+  static final class RegisterCommand extends MutatingCommand {
     @Parameters(
         paramLabel = "LOCATION",
         description =
@@ -187,8 +187,8 @@ public final class AssetCommands {
     @Option(
         names = "--backend",
         paramLabel = "BACKEND",
-        converter = Values.Backends.class,
-        completionCandidates = Values.Backends.class,
+        converter = OptionConverters.Backends.class,
+        completionCandidates = OptionConverters.Backends.class,
         description =
             "Use http if the location is a URL. The values local, s3 and nfs all mean the cluster's store, which is the default.")
     private StorageBackend backend = StorageBackend.STORAGE_BACKEND_UNSPECIFIED;
@@ -196,7 +196,7 @@ public final class AssetCommands {
     @Option(
         names = "--size",
         paramLabel = "BYTES",
-        converter = Values.Sizes.class,
+        converter = OptionConverters.Sizes.class,
         description = "Fails if the stored bytes have another size. Default: any size.")
     private long size;
 
@@ -222,7 +222,7 @@ public final class AssetCommands {
               .setLocation(location)
               .setSizeBytes(size)
               .setChecksum(checksum)
-              .putAllLabels(Values.Label.map(asset.labels))
+              .putAllLabels(OptionConverters.Label.map(asset.labels))
               .setCreatedBy(asset.createdBy)
               .setBuildId(asset.buildId)
               .setSourceImage(asset.sourceImage)
@@ -239,7 +239,7 @@ public final class AssetCommands {
       name = "acquire",
       description =
           "Takes a lease and prints its id. An asset is not deleted while it has a lease.")
-  static final class AcquireCommand extends ChangeCommand {
+  static final class AcquireCommand extends MutatingCommand {
     @Parameters(paramLabel = "ID|CHANNEL", description = "The asset.")
     private String id = "";
 

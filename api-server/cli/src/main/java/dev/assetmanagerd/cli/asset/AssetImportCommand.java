@@ -7,11 +7,11 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.ImageContent;
@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
       "The output of \"docker save\", an OCI archive or directory, or a tar archive of a root file system becomes an ext4 file system, as with \"asset pull\".",
       "qcow2, VMDK, VHD, VHDX, VDI, or the disk in an OVA, a tar or zip archive or a KubeVirt containerDisk, becomes a sparse raw disk. That runs qemu-img on this machine."
     })
-final class AssetImportCommand extends ImageCommand {
+final class AssetImportCommand extends AbstractPullCommand {
   private static final int CHUNK_BYTES = 256 << 10;
 
   @Parameters(
@@ -72,7 +72,7 @@ final class AssetImportCommand extends ImageCommand {
           "Directory for temporary files, with space for both the unpacked and the converted image. Default: TMPDIR, else /var/tmp.")
   private Path temporary = Path.of("");
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   protected int run(NodeClient client) throws IOException {
@@ -82,10 +82,10 @@ final class AssetImportCommand extends ImageCommand {
         "--checksum: must have 64 or 128 hexadecimal digits");
     require(!warming.warm || !channel.isEmpty(), "--warm needs --channel");
     if (!channel.isEmpty()) {
-      Fields.channel("--channel", channel);
+      FieldChecks.channel("--channel", channel);
     }
-    try (ImportedFile file =
-        new ImportedFile(temporary, imageName, diskPath, request("").getPlatform())) {
+    try (ImportFileConverter file =
+        new ImportFileConverter(temporary, imageName, diskPath, request("").getPlatform())) {
       file.expect(type);
       file.fetch(source);
       if (!wanted.isEmpty()) {
@@ -97,7 +97,7 @@ final class AssetImportCommand extends ImageCommand {
                 .hash(wanted.length() == 64 ? Hashing.sha256() : Hashing.sha512())
                 .toString();
         if (!found.equals(wanted)) {
-          throw ImportedFile.damaged(
+          throw ImportFileConverter.damaged(
               "the file should have the checksum %s, but has %s".formatted(wanted, found));
         }
       }
@@ -151,7 +151,7 @@ final class AssetImportCommand extends ImageCommand {
     }
   }
 
-  private int importDisk(NodeClient client, ImportedFile file, ImageContent content)
+  private int importDisk(NodeClient client, ImportFileConverter file, ImageContent content)
       throws IOException {
     Path disk = file.path();
     require(
@@ -178,13 +178,14 @@ final class AssetImportCommand extends ImageCommand {
         "--type must be given, because the file is %s",
         content.description());
     if (content.claimedBytes() > Files.size(disk)) {
-      throw ImportedFile.damaged(
+      throw ImportFileConverter.damaged(
           content.problem(metadata.getType(), Files.size(disk)).orElseThrow());
     }
     warn(file.warnings());
     if (metadata.getName().isEmpty()) {
       String name =
-          ImportedFile.nameOf(diskPath.isEmpty() || file.isContainerDisk() ? source : diskPath);
+          ImportFileConverter.nameOf(
+              diskPath.isEmpty() || file.isContainerDisk() ? source : diskPath);
       metadata.setName(name.matches("-?") ? "disk" : name);
     }
     UploadAssetResponse stored = upload(client, disk, metadata);
@@ -205,11 +206,11 @@ final class AssetImportCommand extends ImageCommand {
 
   private UploadAssetResponse upload(
       NodeClient client, Path path, UploadAssetMetadata.Builder metadata) throws IOException {
-    UploadedFile file = UploadedFile.read(path, false);
+    UploadSourceFile file = UploadSourceFile.read(path, false);
     try (UploadPacking packing = new UploadPacking(err());
-        Progress shown = progress.start(metadata.getName(), file.before().size(), err())) {
+        TransferProgress shown = progress.start(metadata.getName(), file.before().size(), err())) {
       while (!packing.ask(client, "", file)) {
-        file = UploadedFile.read(path, true);
+        file = UploadSourceFile.read(path, true);
       }
       while (true) {
         try {

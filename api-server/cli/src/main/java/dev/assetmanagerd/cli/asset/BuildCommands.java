@@ -4,7 +4,7 @@ import dev.assetmanagerd.build.v1.AutomaticBuild;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.build.v1.ListBuildsRequest;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import java.util.Comparator;
 import picocli.CommandLine.Command;
@@ -39,17 +39,17 @@ public final class BuildCommands {
       var request =
           ListBuildsRequest.newBuilder().setPageSize(pageSize).setPageToken(pageToken).build();
       var page = client.read(BuildServiceGrpc.getListBuildsMethod(), request);
-      Table table =
-          new Table(
+      TextTable table =
+          new TextTable(
                   "KEY", "IMAGE", "STATUS", "DONE", "STEP", "ATTEMPT", "BUILD", "ASSET", "CHANGED",
                   "ERROR")
               .wideOnly("KEY", "STEP", "ATTEMPT", "BUILD", "CHANGED")
               .ids("ASSET")
-              .cut("IMAGE");
+              .truncate("IMAGE");
       var newestFirst = Comparator.comparingLong(AutomaticBuild::getChangedAt).reversed();
       for (AutomaticBuild build : page.getBuildsList().stream().sorted(newestFirst).toList()) {
         table.add(
-            Table.shortened(build.getKey()),
+            TextTable.shortened(build.getKey()),
             build.getDockerImage(),
             build.getStatus(),
             build.getProgressPercent() + "%",
@@ -57,7 +57,7 @@ public final class BuildCommands {
             build.getAttempt(),
             build.getBuildId(),
             build.getAssetId(),
-            Table.time(build.getChangedAt()),
+            TextTable.time(build.getChangedAt()),
             build.getErrorMessage());
       }
       int exitCode = print(page, table);

@@ -12,9 +12,9 @@ import dev.assetmanagerd.channel.v1.MoveChannelResponse;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
 import dev.assetmanagerd.channel.v1.Warming;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import java.time.Duration;
 import java.util.List;
@@ -40,9 +40,9 @@ import picocli.CommandLine.Parameters;
       ChannelCommands.DeleteCommand.class
     })
 public final class ChannelCommands {
-  private static Table table(List<Channel> channels) {
-    Table table =
-        new Table(
+  private static TextTable table(List<Channel> channels) {
+    TextTable table =
+        new TextTable(
                 "CHANNEL",
                 "ASSET",
                 "REVISION",
@@ -54,7 +54,7 @@ public final class ChannelCommands {
                 "NEXT")
             .wideOnly("BY", "REASON", "KEEP")
             .ids("ASSET")
-            .cut("KEPT WARM");
+            .truncate("KEPT WARM");
     if (channels.stream().noneMatch(Channel::hasWarmHosts)) {
       table.wideOnly("BY", "REASON", "KEEP", "KEPT WARM");
     }
@@ -64,7 +64,7 @@ public final class ChannelCommands {
           channel.getName(),
           move.getAssetId(),
           move.getRevision(),
-          channel.hasCurrent() ? Table.time(move.getMovedAt()) : "",
+          channel.hasCurrent() ? TextTable.time(move.getMovedAt()) : "",
           who(move.getNote()),
           move.getNote().getReason(),
           channel.getKeep(),
@@ -133,7 +133,7 @@ public final class ChannelCommands {
   @Command(
       name = "move",
       description = "Points a channel to an asset. Creates the channel if it is new.")
-  static final class MoveCommand extends ChangeCommand {
+  static final class MoveCommand extends MutatingCommand {
     @Parameters(
         index = "0",
         paramLabel = "CHANNEL",
@@ -193,7 +193,7 @@ public final class ChannelCommands {
       name = "rollback",
       description =
           "Undoes the last move of a channel. Each further rollback undoes one earlier" + " move.")
-  static final class RollbackCommand extends ChangeCommand {
+  static final class RollbackCommand extends MutatingCommand {
     @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
     private String name = "";
 
@@ -240,14 +240,15 @@ public final class ChannelCommands {
     @Override
     protected int run(NodeClient client) {
       GetChannelResponse response = get(client, name);
-      Table table = new Table("REVISION", "ASSET", "MOVED", "BY", "REASON").ids("ASSET").cut("BY");
+      TextTable table =
+          new TextTable("REVISION", "ASSET", "MOVED", "BY", "REASON").ids("ASSET").truncate("BY");
       for (Move move : response.getHistoryList()) {
         String back =
             move.getRestoredRevision() == 0 ? "" : "(back to " + move.getRestoredRevision() + ") ";
         table.add(
             move.getRevision(),
             move.getAssetId(),
-            Table.time(move.getMovedAt()),
+            TextTable.time(move.getMovedAt()),
             who(move.getNote()),
             (back + move.getNote().getReason()).strip());
       }
@@ -269,7 +270,7 @@ public final class ChannelCommands {
   @Command(
       name = "delete",
       description = "Deletes a channel and its history. Its assets may then be garbage collected.")
-  static final class DeleteCommand extends ChangeCommand {
+  static final class DeleteCommand extends MutatingCommand {
     @Parameters(paramLabel = "CHANNEL", description = "Name of the channel.")
     private String name = "";
 

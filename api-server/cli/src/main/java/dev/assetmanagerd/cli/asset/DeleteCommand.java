@@ -5,13 +5,13 @@ import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.ListAssetsResponse;
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.BulkCommand;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
@@ -43,7 +43,7 @@ final class DeleteCommand extends BulkCommand {
       paramLabel = "KEY=VALUE",
       description =
           "Instead of ids, selects all assets with this label, except the saves of VMs. May be given several times; all must match.")
-  private List<Values.Label> labels = new ArrayList<>();
+  private List<OptionConverters.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();
 
@@ -105,11 +105,13 @@ final class DeleteCommand extends BulkCommand {
   }
 
   private List<Asset> selected(NodeClient client) {
-    require(Values.Label.map(labels).size() == labels.size(), "--label: a key is given twice");
+    require(
+        OptionConverters.Label.map(labels).size() == labels.size(),
+        "--label: a key is given twice");
     List<Asset> all = new ArrayList<>();
     var request =
         ListAssetsRequest.newBuilder()
-            .putAllLabelSelector(Values.Label.map(labels))
+            .putAllLabelSelector(OptionConverters.Label.map(labels))
             .setPageSize(1000);
     do {
       var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request.build());
@@ -124,7 +126,7 @@ final class DeleteCommand extends BulkCommand {
     Set<String> vms = new TreeSet<>();
     List<Asset> others = new ArrayList<>();
     for (Asset asset : labelled) {
-      String vm = SetContent.isSet(asset) ? vmOf(client, asset) : "";
+      String vm = SetWithManifest.isSet(asset) ? vmOf(client, asset) : "";
       if (vm.isEmpty()) {
         others.add(asset);
       } else {
@@ -162,7 +164,7 @@ final class DeleteCommand extends BulkCommand {
     List<Asset> all = new ArrayList<>();
     for (String id : new LinkedHashSet<>(ids)) {
       List<Asset> found =
-          AssetNames.find(client, FindAssetsRequest.newBuilder().addIds(id)).getAssetsList();
+          AssetNameResolver.find(client, FindAssetsRequest.newBuilder().addIds(id)).getAssetsList();
       if (found.isEmpty()) {
         throw new CallFailedException(Status.Code.NOT_FOUND, "there is no asset \"" + id + "\"");
       }

@@ -5,7 +5,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.client.OlderNodeErrors;
@@ -58,7 +58,7 @@ final class DirectUpload {
     this.calls = new UploadCalls(client);
   }
 
-  Asset upload(UploadAssetMetadata metadata, UploadedFile file, Progress progress) {
+  Asset upload(UploadAssetMetadata metadata, UploadSourceFile file, TransferProgress progress) {
     OpenUploadResponse opened = calls.open(metadata, file.digest(), true);
     String id = opened.getUpload().getId();
     long size = metadata.getSizeBytes();
@@ -97,7 +97,7 @@ final class DirectUpload {
    * the single request.
    */
   private Optional<SentParts> sendParts(
-      SignedParts parts, Path file, long size, Progress progress) {
+      SignedParts parts, Path file, long size, TransferProgress progress) {
     ExecutorService threads = Threads.pool("upload-part-%d", ParallelRequests.PER_TRANSFER);
     try {
       Map<Future<String>, Long> lengths = new LinkedHashMap<>();

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.api.v1.Disk;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.util.ArrayList;
@@ -43,7 +43,8 @@ public final class DiskOptions {
     @Override
     public Sized convert(String text) {
       int equals = text.lastIndexOf('=');
-      long bytes = equals < 1 ? 0 : new Values.Sizes().convert(text.substring(equals + 1));
+      long bytes =
+          equals < 1 ? 0 : new OptionConverters.Sizes().convert(text.substring(equals + 1));
       if (bytes <= 0) {
         throw new TypeConversionException('"' + text + "\" is not NAME=SIZE, such as disk=10GiB");
       }

@@ -4,12 +4,12 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.BadChunkException;
-import dev.assetmanagerd.packing.Packer;
-import dev.assetmanagerd.packing.Unpacker;
+import dev.assetmanagerd.packing.ChunkPacker;
+import dev.assetmanagerd.packing.ChunkUnpacker;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
@@ -34,7 +34,7 @@ public record Download(
     long offset,
     long length,
     String checksum,
-    Progress.Options progress,
+    TransferProgress.Options progress,
     PrintWriter err) {
   /** Returns what was written. */
   @CanIgnoreReturnValue
@@ -116,7 +116,7 @@ public record Download(
           DownloadAssetRequest.newBuilder()
               .setId(asset == null ? id : asset.getId()) // a channel may have moved since
               .setClientVerifies(verifiesAlone && isWhole())
-              .setAccept(Packer.accepted())
+              .setAccept(ChunkPacker.accepted())
               .setOffset(offset + sink.receivedBytes())
               .setLength(length == 0 ? 0 : length - sink.receivedBytes())
               .build();
@@ -124,7 +124,7 @@ public record Download(
           TransferServiceGrpc.newBlockingStub(channel).downloadAsset(request);
       DownloadHeader header = header(messages);
       long done = sink.receivedBytes();
-      try (Progress shown =
+      try (TransferProgress shown =
           progress.start(header.getAsset().getName(), done + header.getLength(), err)) {
         shown.restart(done);
         if (header.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
@@ -133,10 +133,10 @@ public record Download(
         ByteSink bytes = sink.begin(checksum.isEmpty() ? header.getSparseDigest() : "");
         while (messages.hasNext()) {
           DownloadAssetResponse message = messages.next();
-          Unpacker chunk =
+          ChunkUnpacker chunk =
               message.hasPacked()
-                  ? new Unpacker(message.getPacked(), null)
-                  : new Unpacker(message.getChunk());
+                  ? new ChunkUnpacker(message.getPacked(), null)
+                  : new ChunkUnpacker(message.getChunk());
           if (chunk.length() > done + header.getLength() - sink.receivedBytes()) {
             throw new CallFailedException(
                 Status.Code.DATA_LOSS,

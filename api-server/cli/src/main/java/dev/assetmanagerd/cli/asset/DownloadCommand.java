@@ -2,11 +2,11 @@ package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.DownloadHeader;
@@ -48,20 +48,20 @@ final class DownloadCommand extends RemoteCommand {
   @Option(
       names = "--offset",
       paramLabel = "BYTES",
-      converter = Values.Sizes.class,
+      converter = OptionConverters.Sizes.class,
       description = "Offset of the first byte. Default: 0.")
   private long offset;
 
   @Option(
       names = "--length",
       paramLabel = "BYTES",
-      converter = Values.Sizes.class,
+      converter = OptionConverters.Sizes.class,
       description =
           "Number of bytes. Default: all up to the end. The digest is checked only for a whole"
               + " asset.")
   private long length;
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -82,7 +82,10 @@ final class DownloadCommand extends RemoteCommand {
       if (forPeople()) {
         out()
             .println(
-                "wrote " + Table.size(got.getLength()) + " to " + Table.shown(target.toString()));
+                "wrote "
+                    + TextTable.size(got.getLength())
+                    + " to "
+                    + TextTable.shown(target.toString()));
       }
       return ExitCodes.OK;
     } catch (CallFailedException e) {

@@ -5,11 +5,11 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.file.IoSteps;
+import dev.assetmanagerd.storage.file.IoRunner;
 import dev.assetmanagerd.storage.file.SparseChannel;
-import dev.assetmanagerd.storage.stream.Digests;
-import dev.assetmanagerd.storage.stream.Pipeline;
-import dev.assetmanagerd.storage.stream.SteppedFile;
+import dev.assetmanagerd.storage.stream.SparseFileWriter;
+import dev.assetmanagerd.storage.stream.StreamDigester;
+import dev.assetmanagerd.storage.stream.StreamPipeline;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -40,7 +40,10 @@ final class DownloadSink implements Closeable {
   private @Nullable Running running;
 
   private record Running(
-      Pipeline pipeline, Digests digests, String sparseDigest, @Nullable SteppedFile file) {}
+      StreamPipeline pipeline,
+      StreamDigester digests,
+      String sparseDigest,
+      @Nullable SparseFileWriter file) {}
 
   /**
    * Opens the target, unless another download has it open.
@@ -100,16 +103,17 @@ final class DownloadSink implements Closeable {
   /** Returns what takes the next bytes. The first answer decides which digest is computed. */
   ByteSink begin(String sparseDigest) throws IOException {
     if (running == null) {
-      Digests digests = Digests.toVerify(sparseDigest);
-      SteppedFile file = null;
+      StreamDigester digests = StreamDigester.toVerify(sparseDigest);
+      SparseFileWriter file = null;
       if (partial != null) {
         // Closing a second descriptor of the file would release its lock.
         SparseChannel.copy(partial.position(0), receivedBytes, digests);
-        file = new SteppedFile(IoSteps.DIRECT, target.resumablePart(), partial);
+        file = new SparseFileWriter(IoRunner.DIRECT, target.resumablePart(), partial);
       }
       ByteSink writer = file != null ? file : this::writeInPlace;
       running =
-          new Running(new Pipeline(threads, List.of(writer, digests)), digests, sparseDigest, file);
+          new Running(
+              new StreamPipeline(threads, List.of(writer, digests)), digests, sparseDigest, file);
     }
     return running.pipeline().andThen(ByteSink.counting(count -> receivedBytes += count));
   }

@@ -4,10 +4,10 @@ import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GarbageCollectResponse;
 import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
     name = "gc",
     description = "Ends expired leases. With --delete-unreferenced, also deletes unused assets.",
     subcommands = {GarbageCommand.ExplainCommand.class, GarbageCommand.SweepCommand.class})
-public final class GarbageCommand extends ChangeCommand {
+public final class GarbageCommand extends MutatingCommand {
   @Option(
       names = "--delete-unreferenced",
       description =
@@ -64,7 +64,7 @@ public final class GarbageCommand extends ChangeCommand {
         channel ->
             AssetManagerServiceGrpc.newBlockingStub(maxAge.in(channel)).garbageCollect(request);
     GarbageCollectResponse response = dryRun ? client.read(call) : change(client, call);
-    Table deleted = AssetTable.of(response.getDeletedAssetsList());
+    TextTable deleted = AssetTable.of(response.getDeletedAssetsList());
     if (!forPeople()) {
       return print(response, deleted);
     }
@@ -77,7 +77,7 @@ public final class GarbageCommand extends ChangeCommand {
             .formatted(
                 dryRun ? "would delete" : "deleted",
                 response.getDeletedAssetsCount(),
-                Table.size(response.getBytesFreed())));
+                TextTable.size(response.getBytesFreed())));
     if (!dryRun && !now && response.getDeletedAssetsCount() > 0) {
       tellHowToUndo(client, response);
     }
@@ -212,7 +212,7 @@ public final class GarbageCommand extends ChangeCommand {
               blob ->
                   lines.add(
                       "blob without an asset: %s (%s)"
-                          .formatted(blob.getLocation(), Table.size(blob.getSizeBytes()))));
+                          .formatted(blob.getLocation(), TextTable.size(blob.getSizeBytes()))));
       response.getAssetsWithoutBlobList().forEach(id -> lines.add("asset without a blob: " + id));
       response.getAssetsFoundAgainList().forEach(id -> lines.add("blob found again: " + id));
       lines.add(
@@ -220,7 +220,7 @@ public final class GarbageCommand extends ChangeCommand {
               .formatted(
                   dryRun ? "would delete" : "deletes",
                   response.getOrphanBlobCount(),
-                  Table.size(response.getOrphanBytes()),
+                  TextTable.size(response.getOrphanBytes()),
                   response.getAssetWithoutBlobCount()));
       return print(response, String.join("\n", lines));
     }

@@ -7,16 +7,16 @@ import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.set.v1.GetSetRequest;
@@ -68,9 +68,9 @@ final class GetCommand extends RemoteCommand {
   private void describe(Asset asset) {
     show("Id", asset.getId());
     show("Name", asset.getName());
-    show("Type", Values.nameOf(asset.getType(), "ASSET_TYPE_"));
-    show("Status", Values.statusOf(asset));
-    show("Size", Table.size(asset.getSizeBytes()) + " (" + asset.getSizeBytes() + " bytes)");
+    show("Type", OptionConverters.nameOf(asset.getType(), "ASSET_TYPE_"));
+    show("Status", OptionConverters.statusOf(asset));
+    show("Size", TextTable.size(asset.getSizeBytes()) + " (" + asset.getSizeBytes() + " bytes)");
     show("SHA-256", asset.getChecksum());
     show("Location", asset.getLocation());
     show(
@@ -89,7 +89,7 @@ final class GetCommand extends RemoteCommand {
   /** An older node, or an agent without its cluster, answers only some of these calls. */
   private void describeUse(NodeClient client, Asset asset) {
     Map<String, Supplier<List<String>>> parts = new LinkedHashMap<>();
-    if (SetContent.isSet(asset)) {
+    if (SetWithManifest.isSet(asset)) {
       parts.put("Files", () -> files(client, asset));
     }
     parts.put("Channels", () -> AssetCommands.channels(client).get(asset.getId()));
@@ -107,7 +107,7 @@ final class GetCommand extends RemoteCommand {
       }
     }
     out().flush();
-    if (!SetContent.isSet(asset)) {
+    if (!SetWithManifest.isSet(asset)) {
       AssetCommands.content(client, asset.getId(), err())
           .ifPresent(words -> show("Content", words));
     }
@@ -134,7 +134,9 @@ final class GetCommand extends RemoteCommand {
       long left = lease.getExpiresInMillis();
       lines.add(
           lease.getAcquiredBy()
-              + (left == 0 ? ", no expiry" : ", ends in " + Table.span(Duration.ofMillis(left))));
+              + (left == 0
+                  ? ", no expiry"
+                  : ", ends in " + TextTable.span(Duration.ofMillis(left))));
     }
     if (!page.getNextPageToken().isEmpty()) {
       lines.add(asset.getReferenceCount() + " in all: lease list --asset " + asset.getId());
@@ -146,13 +148,13 @@ final class GetCommand extends RemoteCommand {
     var request = LocateAssetRequest.newBuilder().setAssetId(asset.getId()).build();
     var located = client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request, EXTRA_TIMEOUT);
     return located.getHostsCount() > LISTED_MAX
-        ? List.of(HostProgress.sums(located))
+        ? List.of(PrefetchProgress.sums(located))
         : Lists.transform(
-            located.getHostsList(), host -> host.getNodeId() + ": " + HostProgress.state(host));
+            located.getHostsList(), host -> host.getNodeId() + ": " + PrefetchProgress.state(host));
   }
 
   private static String when(long unixSeconds) {
-    return Table.time(unixSeconds) + " (" + Table.age(unixSeconds) + " ago)";
+    return TextTable.time(unixSeconds) + " (" + TextTable.age(unixSeconds) + " ago)";
   }
 
   private void show(String title, String value) {
@@ -164,7 +166,7 @@ final class GetCommand extends RemoteCommand {
   private void show(String title, List<String> lines) {
     String left = title + ":";
     for (String line : lines.isEmpty() ? List.of("none") : lines) {
-      out().println(Strings.padEnd(left, 11, ' ') + Table.shown(line));
+      out().println(Strings.padEnd(left, 11, ' ') + TextTable.shown(line));
       left = "";
     }
   }

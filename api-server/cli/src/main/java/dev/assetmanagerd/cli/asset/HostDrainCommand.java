@@ -2,10 +2,10 @@ package dev.assetmanagerd.cli.asset;
 
 import com.google.common.base.Stopwatch;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.ListHostsResponse;
@@ -56,12 +56,12 @@ final class HostDrainCommand extends RemoteCommand {
           hosts.getAgentsList().stream().filter(one -> one.getId().equals(host)).findAny();
       if (agent.filter(Agent::getConnected).isEmpty()) {
         warn(
-            VmText.atRisk(hosts, Clock.systemUTC().instant()).stream()
+            VmLocationText.atRisk(hosts, Clock.systemUTC().instant()).stream()
                 .filter(line -> line.startsWith(host + ": "))
                 .toList());
         throw new CallFailedException(
             agent.isEmpty() ? Status.Code.NOT_FOUND : Status.Code.FAILED_PRECONDITION,
-            Table.shown(host)
+            TextTable.shown(host)
                 + (agent.isEmpty()
                     ? " has not reported within a day; check its id in \"host list\""
                     : " is not connected, so it may have saves that are not uploaded; start its agent, or treat it as a lost host"));

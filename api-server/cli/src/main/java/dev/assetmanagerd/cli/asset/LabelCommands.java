@@ -1,9 +1,9 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.ChangeCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.label.v1.ChangeLabelsRequest;
 import dev.assetmanagerd.label.v1.Edit;
@@ -22,11 +22,11 @@ final class LabelCommands {
   private LabelCommands() {}
 
   /** A command that edits labels, and prints the revisions. */
-  abstract static class EditCommand extends ChangeCommand {
+  abstract static class EditCommand extends MutatingCommand {
     final int edit(NodeClient client, Edit... edits) {
       var request = ChangeLabelsRequest.newBuilder().addAllEdits(List.of(edits)).build();
       var response = change(client, LabelServiceGrpc.getChangeLabelsMethod(), request);
-      Table table = new Table("ID", "REVISION").ids("ID");
+      TextTable table = new TextTable("ID", "REVISION").ids("ID");
       for (int i = 0; i < edits.length; i++) {
         table.add(edits[i].getAssetId(), response.getRevisions(i));
       }
@@ -44,7 +44,7 @@ final class LabelCommands {
     private String id = "";
 
     @Parameters(index = "1..*", paramLabel = "KEY=VALUE", description = "Labels to set.")
-    private List<Values.Label> labels = new ArrayList<>();
+    private List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Option(
         names = "--remove",
@@ -60,7 +60,7 @@ final class LabelCommands {
 
     @Override
     protected int run(NodeClient client) {
-      id = AssetNames.targetOf(id, client);
+      id = AssetNameResolver.targetOf(id, client);
       if (labels.isEmpty() && removed.isEmpty() && expected == null) {
         return show(client);
       }
@@ -70,7 +70,7 @@ final class LabelCommands {
       Edit.Builder edit =
           Edit.newBuilder()
               .setAssetId(id)
-              .putAllSet(Values.Label.map(labels))
+              .putAllSet(OptionConverters.Label.map(labels))
               .addAllRemove(removed);
       Optional.ofNullable(expected).ifPresent(edit::setExpectedRevision);
       return edit(client, edit.build());
@@ -79,8 +79,8 @@ final class LabelCommands {
     private int show(NodeClient client) {
       var request = GetLabelsRequest.newBuilder().setAssetId(id).build();
       var response = client.read(LabelServiceGrpc.getGetLabelsMethod(), request);
-      Table table = new Table("ID", "REVISION", "LABELS").ids("ID");
-      table.add(id, response.getRevision(), Table.labels(response.getLabelsMap()));
+      TextTable table = new TextTable("ID", "REVISION", "LABELS").ids("ID");
+      table.add(id, response.getRevision(), TextTable.labels(response.getLabelsMap()));
       return print(response, table);
     }
   }
@@ -88,7 +88,7 @@ final class LabelCommands {
   @Command(name = "move-label", description = "Moves a label from one asset to another atomically.")
   static final class MoveCommand extends EditCommand {
     @Parameters(paramLabel = "KEY=VALUE", description = "The label.")
-    private Values.Label label = new Values.Label("", "");
+    private OptionConverters.Label label = new OptionConverters.Label("", "");
 
     @Option(
         names = "--from",
@@ -109,12 +109,12 @@ final class LabelCommands {
       return edit(
           client,
           Edit.newBuilder()
-              .setAssetId(AssetNames.targetOf(from, client))
+              .setAssetId(AssetNameResolver.targetOf(from, client))
               .putExpectedLabels(label.key(), label.value())
               .addRemove(label.key())
               .build(),
           Edit.newBuilder()
-              .setAssetId(AssetNames.targetOf(to, client))
+              .setAssetId(AssetNameResolver.targetOf(to, client))
               .putSet(label.key(), label.value())
               .build());
     }

@@ -8,11 +8,11 @@ import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.AssetTable;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.ShortIds;
-import dev.assetmanagerd.cli.base.Values;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import java.util.ArrayList;
@@ -40,8 +40,8 @@ public final class ListCommand extends PagedCommand {
   @Option(
       names = "--type",
       paramLabel = "TYPE",
-      converter = Values.Types.class,
-      completionCandidates = Values.Types.class,
+      converter = OptionConverters.Types.class,
+      completionCandidates = OptionConverters.Types.class,
       description =
           "Only this type: kernel, rootfs, initrd, disk-image, set, set-file or "
               + "snapshot-file. The last two are hidden unless you select them.")
@@ -50,8 +50,8 @@ public final class ListCommand extends PagedCommand {
   @Option(
       names = "--status",
       paramLabel = "STATUS",
-      converter = Values.Statuses.class,
-      completionCandidates = Values.Statuses.class,
+      converter = OptionConverters.Statuses.class,
+      completionCandidates = OptionConverters.Statuses.class,
       description =
           "Only this status: uploading, available, error, or deleting. The status "
               + "deleting cannot be combined with search words, --name or sorting.")
@@ -61,13 +61,13 @@ public final class ListCommand extends PagedCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description = "Only assets with this label. May be given several times; all must match.")
-  private List<Values.Label> labels = new ArrayList<>();
+  private List<OptionConverters.Label> labels = new ArrayList<>();
 
   @Option(
       names = "--sort",
       paramLabel = "ORDER",
-      converter = Values.Sorts.class,
-      completionCandidates = Values.Sorts.class,
+      converter = OptionConverters.Sorts.class,
+      completionCandidates = OptionConverters.Sorts.class,
       description =
           "The sort order: age (newest first), size (largest first), name, or last-use (most recent first).")
   private FindAssetsRequest.Sort sort = FindAssetsRequest.Sort.SORT_UNSPECIFIED;
@@ -85,7 +85,7 @@ public final class ListCommand extends PagedCommand {
           ListAssetsRequest.newBuilder()
               .setType(type)
               .setStatus(status)
-              .putAllLabelSelector(Values.Label.map(labels))
+              .putAllLabelSelector(OptionConverters.Label.map(labels))
               .setPageSize(size)
               .setPageToken(token)
               .build();
@@ -99,7 +99,7 @@ public final class ListCommand extends PagedCommand {
         status != AssetStatus.ASSET_STATUS_DELETING,
         "--status deleting cannot be searched or sorted, because those assets are deleted");
     var page =
-        AssetNames.find(
+        AssetNameResolver.find(
             client,
             FindAssetsRequest.newBuilder()
                 .setText(
@@ -109,7 +109,7 @@ public final class ListCommand extends PagedCommand {
                 .setName(Strings.nullToEmpty(name))
                 .setType(type)
                 .setStatus(status)
-                .putAllLabelSelector(Values.Label.map(labels))
+                .putAllLabelSelector(OptionConverters.Label.map(labels))
                 .setSort(sort)
                 .setReverse(reverse)
                 .setPageSize(size)

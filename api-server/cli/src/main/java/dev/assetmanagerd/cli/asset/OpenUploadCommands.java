@@ -3,7 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.AbortUploadResponse;
@@ -31,21 +31,21 @@ public final class OpenUploadCommands {
     protected Page page(NodeClient client, int size, String token) {
       var request = ListUploadsRequest.newBuilder().setPageSize(size).setPageToken(token).build();
       var page = client.read(TransferServiceGrpc.getListUploadsMethod(), request);
-      Table table =
-          new Table("UPLOAD", "ASSET", "NAME", "RECEIVED", "SIZE", "TIME LEFT", "BY", "LABELS")
+      TextTable table =
+          new TextTable("UPLOAD", "ASSET", "NAME", "RECEIVED", "SIZE", "TIME LEFT", "BY", "LABELS")
               .wideOnly("NAME", "BY", "LABELS")
-              .cut("ASSET");
+              .truncate("ASSET");
       for (Upload upload : page.getUploadsList()) {
         UploadAssetMetadata metadata = upload.getMetadata();
         table.add(
             upload.getId(),
             metadata.getId(),
             metadata.getName(),
-            upload.getDirect() ? "direct" : Table.size(upload.getOffset()),
-            metadata.getSizeBytes() == 0 ? "" : Table.size(metadata.getSizeBytes()),
-            Table.span(Duration.ofSeconds(upload.getExpiresInSeconds())),
+            upload.getDirect() ? "direct" : TextTable.size(upload.getOffset()),
+            metadata.getSizeBytes() == 0 ? "" : TextTable.size(metadata.getSizeBytes()),
+            TextTable.span(Duration.ofSeconds(upload.getExpiresInSeconds())),
             metadata.getCreatedBy(),
-            Table.labels(metadata.getLabelsMap()));
+            TextTable.labels(metadata.getLabelsMap()));
       }
       return new Page("uploads", page.getUploadsList(), table, page.getNextPageToken());
     }

@@ -3,10 +3,10 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
@@ -29,19 +29,20 @@ final class PrefetchCommands {
 
   private PrefetchCommands() {}
 
-  private static Table table(Asset asset, List<Host> hosts) {
-    Table table =
-        new Table("HOST", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR").wideOnly("LABELS");
+  private static TextTable table(Asset asset, List<Host> hosts) {
+    TextTable table =
+        new TextTable("HOST", "STATE", "BYTES", "READY COPIES", "LABELS", "ERROR")
+            .wideOnly("LABELS");
     for (Host host : hosts) {
-      String bytes = Table.size(host.getPresentBytes());
+      String bytes = TextTable.size(host.getPresentBytes());
       // Hosts report what they have of a set as a share of the size of its manifest.
       long percent = 100 * host.getPresentBytes() / Math.max(1, asset.getSizeBytes());
       table.add(
           host.getNodeId(),
-          HostProgress.state(host),
-          new Table.Worded(SetContent.isSet(asset) ? percent + "%" : bytes, bytes),
+          PrefetchProgress.state(host),
+          new TextTable.Worded(SetWithManifest.isSet(asset) ? percent + "%" : bytes, bytes),
           host.getReadyCopies(),
-          Table.labels(host.getLabelsMap()),
+          TextTable.labels(host.getLabelsMap()),
           host.getError());
     }
     return table;
@@ -96,13 +97,14 @@ final class PrefetchCommands {
               .toList();
       if (!without.isEmpty()) {
         throw new CallFailedException(
-            Status.Code.UNAVAILABLE, "the asset is not on " + HostProgress.some(without));
+            Status.Code.UNAVAILABLE, "the asset is not on " + PrefetchProgress.some(without));
       }
       return ExitCodes.OK;
     }
 
     private List<Host> awaitEnd(NodeClient client, PrefetchAssetResponse begun) {
-      HostProgress progress = new HostProgress(client, begun.getAsset().getId(), selector, err());
+      PrefetchProgress progress =
+          new PrefetchProgress(client, begun.getAsset().getId(), selector, err());
       List<Host> hosts = begun.getHostsList();
       int silences = 0;
       while (any(hosts, BUSY)
@@ -148,8 +150,8 @@ final class PrefetchCommands {
       var request = LocateAssetRequest.newBuilder().setAssetId(id).setHosts(selector).build();
       var response = client.read(PrefetchServiceGrpc.getLocateAssetMethod(), request);
       print(response, table(response.getAsset(), response.getHostsList()));
-      if (forPeople() && response.getHostsCount() > HostProgress.NAMED_MAX) {
-        out().println(Table.shown(HostProgress.sums(response)));
+      if (forPeople() && response.getHostsCount() > PrefetchProgress.NAMED_MAX) {
+        out().println(TextTable.shown(PrefetchProgress.sums(response)));
       }
       return ExitCodes.OK;
     }

@@ -5,14 +5,14 @@ import com.google.protobuf.Struct;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.JsonStructs;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.Output;
-import dev.assetmanagerd.cli.base.Structs;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.lease.LeaseCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.manifest.VmSettingsFile;
 import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
     name = "prepare",
     description =
         "Puts assets into the directory of a VM, on the host of the agent or node that answers the call.")
-final class PrepareCommand extends ChangeCommand {
+final class PrepareCommand extends MutatingCommand {
   private static final Metadata.Key<String> LEASES =
       Metadata.Key.of("assetmanager-leases", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -86,9 +86,9 @@ final class PrepareCommand extends ChangeCommand {
       description = "The VMM and its version, for a set that requires one.")
   private String monitor = "";
 
-  @Mixin private OwnerOption owner = new OwnerOption();
+  @Mixin private FileOwnerOption owner = new FileOwnerOption();
   @Mixin private DiskOptions disks = new DiskOptions();
-  @Mixin private SettingsOptions settings = new SettingsOptions();
+  @Mixin private VmSettingsOptions settings = new VmSettingsOptions();
   @Mixin private LeaseCommands.SessionOption session = new LeaseCommands.SessionOption();
 
   /** Large assets may have to be copied. */
@@ -130,7 +130,7 @@ final class PrepareCommand extends ChangeCommand {
         ids.stream().map(id -> response.getChannelAssetsOrDefault(id, id)).toList();
     response.getWarningsList().forEach(text -> err().println("warning: " + text));
     boolean ignoredSettings =
-        request.hasSettings() && !response.containsFilePaths(SettingsFile.NAME);
+        request.hasSettings() && !response.containsFilePaths(VmSettingsFile.NAME);
     if (ignoredSettings || (request.getDisksCount() > 0 && response.getFilePathsCount() == 0)) {
       throw new CallFailedException(
           Status.Code.FAILED_PRECONDITION,
@@ -140,8 +140,9 @@ final class PrepareCommand extends ChangeCommand {
                   ? ""
                   : "; it has taken the leases " + String.join(", ", leases.values())));
     }
-    Table table =
-        (leases.isEmpty() ? new Table("ID", "PATH") : new Table("ID", "PATH", "LEASE")).ids("ID");
+    TextTable table =
+        (leases.isEmpty() ? new TextTable("ID", "PATH") : new TextTable("ID", "PATH", "LEASE"))
+            .ids("ID");
     BiConsumer<String, String> row =
         leases.isEmpty()
             ? table::add
@@ -158,10 +159,10 @@ final class PrepareCommand extends ChangeCommand {
     }
     return print(
         Struct.newBuilder()
-            .putFields("assetPaths", Structs.of(response.getAssetPathsMap()))
-            .putFields("channelAssets", Structs.of(response.getChannelAssetsMap()))
-            .putFields("filePaths", Structs.of(response.getFilePathsMap()))
-            .putFields("leases", Structs.of(leases))
+            .putFields("assetPaths", JsonStructs.of(response.getAssetPathsMap()))
+            .putFields("channelAssets", JsonStructs.of(response.getChannelAssetsMap()))
+            .putFields("filePaths", JsonStructs.of(response.getFilePathsMap()))
+            .putFields("leases", JsonStructs.of(leases))
             .build(),
         table);
   }

@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
       "The pull continues if this command is interrupted. Repeat the command to "
           + "wait for it again."
     })
-final class PullCommand extends ImageCommand {
+final class PullCommand extends AbstractPullCommand {
   @Parameters(
       paramLabel = "SOURCE",
       description =

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
 import dev.assetmanagerd.quota.v1.Label;
@@ -30,9 +30,9 @@ import picocli.CommandLine.Option;
       QuotaCommands.ListCommand.class
     })
 public final class QuotaCommands {
-  private static Table table(List<Quota> quotas) {
-    Table table =
-        new Table(
+  private static TextTable table(List<Quota> quotas) {
+    TextTable table =
+        new TextTable(
                 "FOR",
                 "MAX SIZE",
                 "USED",
@@ -42,7 +42,7 @@ public final class QuotaCommands {
                 "RESERVED ASSETS",
                 "DELETED",
                 "DELETED ASSETS")
-            .cut("FOR");
+            .truncate("FOR");
     // There is no room for all columns, and reservations matter only while there are some.
     table =
         hasReservations(quotas)
@@ -51,13 +51,13 @@ public final class QuotaCommands {
     for (Quota quota : quotas) {
       table.add(
           text(quota.getSubject()),
-          quota.getMaxBytes() == 0 ? "" : Table.size(quota.getMaxBytes()),
-          Table.size(quota.getUsedBytes()),
-          Table.size(quota.getReservedBytes()),
+          quota.getMaxBytes() == 0 ? "" : TextTable.size(quota.getMaxBytes()),
+          TextTable.size(quota.getUsedBytes()),
+          TextTable.size(quota.getReservedBytes()),
           quota.getMaxAssets() == 0 ? "" : Long.toString(quota.getMaxAssets()),
           quota.getUsedAssets(),
           quota.getReservedAssets(),
-          Table.size(quota.getDeletedBytes()),
+          TextTable.size(quota.getDeletedBytes()),
           quota.getDeletedAssets());
     }
     return table;
@@ -90,7 +90,7 @@ public final class QuotaCommands {
         required = true,
         paramLabel = "KEY=VALUE",
         description = "Limits all assets with this label, whoever made them.")
-    private Values.@Nullable Label label;
+    private OptionConverters.@Nullable Label label;
 
     Subject message() {
       if (label == null) {
@@ -109,14 +109,14 @@ public final class QuotaCommands {
         "Sets a quota, or changes the limits of an existing one. Existing assets count, and are kept.",
         "A quota without limits only tracks usage."
       })
-  static final class SetCommand extends ChangeCommand {
+  static final class SetCommand extends MutatingCommand {
     @ArgGroup(exclusive = true, multiplicity = "1")
     private SubjectOption subject = new SubjectOption();
 
     @Option(
         names = "--max-bytes",
         paramLabel = "SIZE",
-        converter = Values.Sizes.class,
+        converter = OptionConverters.Sizes.class,
         description = "Limit for the total size, such as 20GiB. Default: no limit.")
     private Long maxBytes = 0L;
 
@@ -140,7 +140,7 @@ public final class QuotaCommands {
   }
 
   @Command(name = "delete", description = "Deletes a quota, and with it its limits.")
-  static final class DeleteCommand extends ChangeCommand {
+  static final class DeleteCommand extends MutatingCommand {
     @ArgGroup(exclusive = true, multiplicity = "1")
     private SubjectOption subject = new SubjectOption();
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.SentParts;
@@ -32,22 +32,22 @@ final class ResumableUpload {
 
   private final NodeClient client;
   private final UploadCalls calls;
-  private final UploadedFile file;
+  private final UploadSourceFile file;
   private final UploadPacking packing;
   private final Path state;
   private final int chunkBytes;
-  private final Progress progress;
+  private final TransferProgress progress;
 
   /**
    * @param state file that holds the id of the upload until it is complete
    */
   ResumableUpload(
       NodeClient client,
-      UploadedFile file,
+      UploadSourceFile file,
       UploadPacking packing,
       Path state,
       int chunkBytes,
-      Progress progress) {
+      TransferProgress progress) {
     this.client = client;
     this.calls = new UploadCalls(client);
     this.file = file;
@@ -176,8 +176,8 @@ final class ResumableUpload {
             .setUploadId(upload.getId())
             .setOffset(upload.getOffset())
             .build();
-    FileStream.Source<WriteUploadRequest> source =
-        new FileStream.Source<>(
+    FileUploadStream.Source<WriteUploadRequest> source =
+        new FileUploadStream.Source<>(
             file,
             packing,
             upload.getOffset(),
@@ -186,7 +186,7 @@ final class ResumableUpload {
             chunk -> WriteUploadRequest.newBuilder().setPacked(chunk).build(),
             chunkBytes);
     WriteUploadResponse response =
-        FileStream.send(source, progress, TransferServiceGrpc.newStub(channel)::writeUpload);
+        FileUploadStream.send(source, progress, TransferServiceGrpc.newStub(channel)::writeUpload);
     return response.getUpload();
   }
 }

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.cli.asset;
 
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.signature.v1.AddSignatureRequest;
@@ -35,7 +35,7 @@ public final class SignatureCommands {
   private SignatureCommands() {}
 
   private static String result(String done, String refusal) {
-    return Table.shown(refusal.isEmpty() ? done : done + ", but " + refusal);
+    return TextTable.shown(refusal.isEmpty() ? done : done + ", but " + refusal);
   }
 
   /** Reads a signature file. */
@@ -62,7 +62,7 @@ public final class SignatureCommands {
       name = "add-signature",
       description =
           "Adds a detached signature to an asset, and tells whether the node now accepts the asset.")
-  static final class AddCommand extends ChangeCommand {
+  static final class AddCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "ASSET-ID", description = "Id of the asset.")
     private String id = "";
 
@@ -123,7 +123,7 @@ public final class SignatureCommands {
             Status.Code.UNIMPLEMENTED,
             "the node runs an older program, which cannot list signatures");
       }
-      Table table = new Table("SIGNATURE", "FORM", "SIGNER");
+      TextTable table = new TextTable("SIGNATURE", "FORM", "SIGNER");
       for (SignatureDetails details : response.getDetailsList()) {
         table.add(details.getId(), details.getForm(), String.join(", ", details.getSignersList()));
       }
@@ -132,7 +132,7 @@ public final class SignatureCommands {
   }
 
   @Command(name = "remove-signature", description = "Removes signatures from an asset.")
-  static final class RemoveCommand extends ChangeCommand {
+  static final class RemoveCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "ASSET-ID", description = "Id of the asset.")
     private String id = "";
 

@@ -1,13 +1,13 @@
 package dev.assetmanagerd.cli.asset;
 
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.BulkCommand;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.PagedCommand;
-import dev.assetmanagerd.cli.base.Table;
 import dev.assetmanagerd.cli.base.Terminal;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
@@ -32,9 +32,9 @@ import picocli.CommandLine.Parameters;
 final class UndeleteCommands {
   private UndeleteCommands() {}
 
-  private static Table table(List<DeletedAsset> assets) {
-    Table table =
-        new Table(
+  private static TextTable table(List<DeletedAsset> assets) {
+    TextTable table =
+        new TextTable(
                 "ID",
                 "NUMBER",
                 "NAME",
@@ -47,7 +47,7 @@ final class UndeleteCommands {
             .wideOnly("DELETED", "COLLECTION")
             .notInCsv("VERSION")
             .ids("ID")
-            .cut("NAME", "VERSION", "BY");
+            .truncate("NAME", "VERSION", "BY");
     if (Terminal.OUTPUT.exists()) {
       table.fromWidth(100, "BY");
     }
@@ -58,10 +58,10 @@ final class UndeleteCommands {
           deleted.getNumber(),
           deleted.getAsset().getName(),
           version.apply(deleted.getAsset()),
-          Table.size(deleted.getAsset().getSizeBytes()),
-          Table.time(deleted.getDeletedAt()),
+          TextTable.size(deleted.getAsset().getSizeBytes()),
+          TextTable.time(deleted.getDeletedAt()),
           deleted.getCollected() ? "gc" : deleted.getDeletedBy(),
-          Table.span(Duration.ofSeconds(deleted.getExpiresInSeconds())),
+          TextTable.span(Duration.ofSeconds(deleted.getExpiresInSeconds())),
           deleted.getCollection() == 0 ? "" : deleted.getCollection());
     }
     return table;
@@ -85,7 +85,7 @@ final class UndeleteCommands {
       name = "undelete",
       description = "Brings deleted assets back, with their bytes, labels and signatures.")
   static final class UndeleteCommand extends BulkCommand {
-    @Parameters(paramLabel = AssetNames.DELETED, description = "Ids of the assets.")
+    @Parameters(paramLabel = AssetNameResolver.DELETED, description = "Ids of the assets.")
     private List<String> ids = new ArrayList<>();
 
     @Option(
@@ -109,7 +109,7 @@ final class UndeleteCommands {
         paramLabel = "KEY=VALUE",
         description =
             "Instead of ids, selects all deleted assets with this label. May be given several times; all must match.")
-    private List<Values.Label> labels = new ArrayList<>();
+    private List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Mixin private Consent consent = new Consent();
 
@@ -132,7 +132,7 @@ final class UndeleteCommands {
         return forEach(
             client, ids.stream().distinct().toList(), id -> id, id -> undelete(client, id, number));
       }
-      List<DeletedAsset> chosen = chosen(AssetNames.deletions(client));
+      List<DeletedAsset> chosen = chosen(AssetNameResolver.deletions(client));
       if (chosen.isEmpty() || chosen.size() < Set.copyOf(ids).size()) {
         throw new CallFailedException(
             Status.Code.NOT_FOUND,
@@ -203,10 +203,10 @@ final class UndeleteCommands {
         "Frees the bytes of deleted assets. They can no longer be undeleted.",
         "Bytes that a backup needs stay until 'backup forget'."
       })
-  static final class PurgeCommand extends ChangeCommand {
+  static final class PurgeCommand extends MutatingCommand {
     @Parameters(
         arity = "0..1",
-        paramLabel = AssetNames.DELETED,
+        paramLabel = AssetNameResolver.DELETED,
         description = "Id of a deleted asset.")
     private String id = "";
 

@@ -50,7 +50,7 @@ final class UploadCalls {
    * @param send brings the bytes to the cluster, and returns the parts that it has sent to the
    *     store itself
    */
-  Asset finish(String id, UploadedFile file, Supplier<SentParts> send) {
+  Asset finish(String id, UploadSourceFile file, Supplier<SentParts> send) {
     var request = CompleteUploadRequest.newBuilder().setUploadId(id);
     try {
       request.setSentParts(send.get());
@@ -73,7 +73,7 @@ final class UploadCalls {
     }
   }
 
-  private void abortIfChanged(String id, UploadedFile file) {
+  private void abortIfChanged(String id, UploadSourceFile file) {
     if (file.wasWritten()) {
       tryToAbort(id);
       throw file.changed();

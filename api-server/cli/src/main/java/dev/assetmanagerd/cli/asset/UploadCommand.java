@@ -7,10 +7,10 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.cli.base.BulkCommand;
-import dev.assetmanagerd.cli.base.Progress;
-import dev.assetmanagerd.cli.base.Structs;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.JsonStructs;
+import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.base.TextTable;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
@@ -62,12 +62,12 @@ final class UploadCommand extends BulkCommand {
 
   @Mixin private AssetCommands.Details asset = new AssetCommands.Details();
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Option(
       names = "--chunk-size",
       paramLabel = "BYTES",
-      converter = Values.Sizes.class,
+      converter = OptionConverters.Sizes.class,
       defaultValue = "262144",
       description = "Bytes per message, 1024 to 1048576. Default: ${DEFAULT-VALUE}.")
   private long chunkBytes;
@@ -127,13 +127,14 @@ final class UploadCommand extends BulkCommand {
   }
 
   private int preview() throws IOException {
-    Table table = new Table("FILE", "SIZE", "NAME");
+    TextTable table = new TextTable("FILE", "SIZE", "NAME");
     Map<String, String> names = new LinkedHashMap<>();
     for (Path file : files) {
       names.put(file.toString(), nameOf(file));
-      table.add(file, Files.isRegularFile(file) ? Table.size(Files.size(file)) : "", nameOf(file));
+      table.add(
+          file, Files.isRegularFile(file) ? TextTable.size(Files.size(file)) : "", nameOf(file));
     }
-    return print(Struct.newBuilder().putFields("names", Structs.of(names)).build(), table);
+    return print(Struct.newBuilder().putFields("names", JsonStructs.of(names)).build(), table);
   }
 
   private void store(NodeClient client, Path file) throws IOException {
@@ -161,14 +162,15 @@ final class UploadCommand extends BulkCommand {
 
   private void store(NodeClient client, Path regular, String assetName) throws IOException {
     UploadAssetMetadata.Builder details = metadata().setName(assetName);
-    UploadedFile source = UploadedFile.read(regular, resumable || direct);
+    UploadSourceFile source = UploadSourceFile.read(regular, resumable || direct);
     UploadAssetMetadata metadata = details.setSizeBytes(source.before().size()).build();
 
     Asset stored;
     try (UploadPacking packing = new UploadPacking(err());
-        Progress shown = progress.start(metadata.getName(), metadata.getSizeBytes(), err())) {
+        TransferProgress shown =
+            progress.start(metadata.getName(), metadata.getSizeBytes(), err())) {
       while (!packing.ask(client, base, source)) {
-        source = UploadedFile.read(regular, true);
+        source = UploadSourceFile.read(regular, true);
       }
       stored = upload(client, source, metadata, packing, shown);
     }
@@ -183,10 +185,10 @@ final class UploadCommand extends BulkCommand {
 
   private Asset upload(
       NodeClient client,
-      UploadedFile source,
+      UploadSourceFile source,
       UploadAssetMetadata metadata,
       UploadPacking packing,
-      Progress shown)
+      TransferProgress shown)
       throws IOException {
     while (true) {
       try {
@@ -262,7 +264,7 @@ final class UploadCommand extends BulkCommand {
   private UploadAssetMetadata.Builder metadata() {
     return UploadAssetMetadata.newBuilder()
         .setType(asset.type)
-        .putAllLabels(Values.Label.map(asset.labels))
+        .putAllLabels(OptionConverters.Label.map(asset.labels))
         .setCreatedBy(asset.createdBy)
         .setBuildId(asset.buildId)
         .setSourceImage(asset.sourceImage)
@@ -273,13 +275,13 @@ final class UploadCommand extends BulkCommand {
 
   /** A call that uploads in one stream to one node. The next node gets the whole file again. */
   static Function<Channel, UploadAssetResponse> stream(
-      UploadedFile uploaded,
+      UploadSourceFile uploaded,
       UploadAssetMetadata metadata,
       UploadPacking packing,
-      Progress shown,
+      TransferProgress shown,
       int chunkBytes) {
-    FileStream.Source<UploadAssetRequest> source =
-        new FileStream.Source<>(
+    FileUploadStream.Source<UploadAssetRequest> source =
+        new FileUploadStream.Source<>(
             uploaded,
             packing,
             0,
@@ -288,7 +290,7 @@ final class UploadCommand extends BulkCommand {
             chunk -> UploadAssetRequest.newBuilder().setPacked(chunk).build(),
             chunkBytes);
     return channel ->
-        FileStream.send(
+        FileUploadStream.send(
             source,
             shown,
             AssetManagerServiceGrpc.newStub(uploaded.announcedOn(channel))::uploadAsset);

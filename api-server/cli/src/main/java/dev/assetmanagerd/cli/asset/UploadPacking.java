@@ -4,12 +4,12 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.packing.BaseBlocks;
-import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.BaseBlockMatcher;
+import dev.assetmanagerd.packing.ChunkPacker;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import dev.assetmanagerd.transfer.v1.FindBaseRequest;
 import dev.assetmanagerd.transfer.v1.FindBaseResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
@@ -35,7 +35,7 @@ final class UploadPacking implements Closeable {
   private String baseId = "";
 
   /** Null if there is no base, or the base has the same bytes as the file. */
-  private @Nullable BaseBlocks blocks;
+  private @Nullable BaseBlockMatcher blocks;
 
   UploadPacking(PrintWriter err) {
     this.err = err;
@@ -47,7 +47,7 @@ final class UploadPacking implements Closeable {
    * @param base an id or a channel; may be empty
    * @return false if the cluster needs the file's SHA-256 instead of its sparse digest
    */
-  boolean ask(NodeClient client, String base, UploadedFile file) {
+  boolean ask(NodeClient client, String base, UploadSourceFile file) {
     if (file.before().size() < MIN_FILE_BYTES && base.isEmpty()) {
       return true;
     }
@@ -67,7 +67,7 @@ final class UploadPacking implements Closeable {
     }
   }
 
-  private boolean find(Channel channel, String base, UploadedFile file) {
+  private boolean find(Channel channel, String base, UploadSourceFile file) {
     var request = FindBaseRequest.newBuilder().setBase(base);
     Iterator<FindBaseResponse> messages =
         TransferServiceGrpc.newBlockingStub(channel)
@@ -97,7 +97,7 @@ final class UploadPacking implements Closeable {
     }
     try {
       close();
-      blocks = new BaseBlocks(base, messages);
+      blocks = new BaseBlockMatcher(base, messages);
       return base.getId();
     } catch (IOException e) {
       warn("the index of " + base.getId() + " cannot be used: " + e);
@@ -110,14 +110,14 @@ final class UploadPacking implements Closeable {
     return baseId;
   }
 
-  Packer packer(SparseReader file, long offset, int chunkBytes, ByteCounts counts) {
+  ChunkPacker packer(SparseReader file, long offset, int chunkBytes, TransferByteCounts counts) {
     int bytes = baseId.isEmpty() ? chunkBytes : Math.max(chunkBytes, SparseFiles.BLOCK_BYTES);
-    return new Packer(file, packing, offset, Long.MAX_VALUE, bytes, this::source, counts);
+    return new ChunkPacker(file, packing, offset, Long.MAX_VALUE, bytes, this::source, counts);
   }
 
   private long source(long position, ByteBuffer block) throws IOException {
     if (baseId.isEmpty() || blocks == null) {
-      return baseId.isEmpty() ? Packer.Sources.DATA : position;
+      return baseId.isEmpty() ? ChunkPacker.Sources.DATA : position;
     }
     return blocks.find(position, block);
   }

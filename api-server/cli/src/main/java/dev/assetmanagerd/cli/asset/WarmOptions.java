@@ -3,7 +3,7 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.channel.v1.Warming;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Status;
@@ -27,7 +27,7 @@ final class WarmOptions {
   @Option(
       names = "--share",
       paramLabel = "PERCENT",
-      converter = Values.Percents.class,
+      converter = OptionConverters.Percents.class,
       description =
           "Moves the channel once this share of the hosts has the asset, such as 90%%. "
               + "Default: all.")
@@ -50,7 +50,8 @@ final class WarmOptions {
 
   /** Shows the progress of the hosts until the channel has moved. */
   static Channel awaitMove(NodeClient client, String name, Warming wanted, PrintWriter err) {
-    HostProgress progress = new HostProgress(client, wanted.getAssetId(), wanted.getHosts(), err);
+    PrefetchProgress progress =
+        new PrefetchProgress(client, wanted.getAssetId(), wanted.getHosts(), err);
     Channel channel = progress.withRetries(() -> ChannelCommands.get(client, name)).getChannel();
     while (channel.getWarming().equals(wanted)) {
       var unused = progress.next();

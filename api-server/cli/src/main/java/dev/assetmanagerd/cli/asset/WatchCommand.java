@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.asset;
 
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import java.util.ArrayList;
@@ -16,21 +16,21 @@ import picocli.CommandLine.Option;
       "Prints changes of assets, leases, builds, channels and members, a line each, until it is interrupted or --timeout has passed.",
       "If a node fails, it continues at the next endpoint without a gap."
     })
-final class WatchCommand extends ChangesCommand {
+final class WatchCommand extends AbstractWatchCommand {
   @Option(
       names = "--kind",
       paramLabel = "KIND",
       split = ",",
-      converter = Values.Kinds.class,
-      completionCandidates = Values.Kinds.class,
+      converter = OptionConverters.Kinds.class,
+      completionCandidates = OptionConverters.Kinds.class,
       description = "Only these: ${COMPLETION-CANDIDATES}. Default: all except vm.")
   private List<Change.Kind> kinds = new ArrayList<>();
 
   @Option(
       names = "--type",
       paramLabel = "TYPE",
-      converter = Values.Types.class,
-      completionCandidates = Values.Types.class,
+      converter = OptionConverters.Types.class,
+      completionCandidates = OptionConverters.Types.class,
       description = "Shows only changes to assets of this type.")
   private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
 
@@ -38,7 +38,7 @@ final class WatchCommand extends ChangesCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description = "Shows only changes to assets with this label. May be given several times.")
-  private List<Values.Label> labels = new ArrayList<>();
+  private List<OptionConverters.Label> labels = new ArrayList<>();
 
   @Option(
       names = "--id",
@@ -51,7 +51,7 @@ final class WatchCommand extends ChangesCommand {
     return WatchAssetsRequest.newBuilder()
         .addAllKinds(kinds)
         .setType(type)
-        .putAllLabelSelector(Values.Label.map(labels))
+        .putAllLabelSelector(OptionConverters.Label.map(labels))
         .addAllIds(ids);
   }
 }

@@ -9,10 +9,10 @@ import dev.assetmanagerd.backup.v1.ListBackupsRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.SecretFile;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import java.io.IOException;
@@ -41,19 +41,20 @@ public final class BackupCommands {
         .addSubcommand(new ForgetCommand());
   }
 
-  private static Table table(List<Backup> backups) {
-    Table table =
-        new Table("ID", "STATE", "MADE", "INDEX", "SIZE", "KEPT", "LOCATION")
+  private static TextTable table(List<Backup> backups) {
+    TextTable table =
+        new TextTable("ID", "STATE", "MADE", "INDEX", "SIZE", "KEPT", "LOCATION")
             .wideOnly("INDEX", "SIZE")
-            .cut("STATE");
+            .truncate("STATE");
     for (Backup backup : backups) {
-      String state = Values.nameOf(backup.getState(), "STATE_");
+      String state = OptionConverters.nameOf(backup.getState(), "STATE_");
       table.add(
           backup.getId(),
           backup.getEarlierLife() ? state + ", before the restore" : state,
-          Table.time(backup.getCompletedAt() == 0 ? backup.getBegunAt() : backup.getCompletedAt()),
+          TextTable.time(
+              backup.getCompletedAt() == 0 ? backup.getBegunAt() : backup.getCompletedAt()),
           backup.getLogIndex(),
-          Table.size(backup.getSizeBytes()),
+          TextTable.size(backup.getSizeBytes()),
           kept(Duration.ofSeconds(backup.getExpiresInSeconds())),
           backup.getLocation().isEmpty() ? "(handed out)" : backup.getLocation());
     }
@@ -61,7 +62,7 @@ public final class BackupCommands {
   }
 
   private static String kept(Duration left) {
-    return left.isZero() ? "" : Table.span(left);
+    return left.isZero() ? "" : TextTable.span(left);
   }
 
   @Command(
@@ -197,7 +198,7 @@ public final class BackupCommands {
               .formatted(
                   found.getBlobsMissing() > 0 ? "lacks blobs" : "good",
                   found.getBackup().getId(),
-                  Table.size(found.getBackup().getSizeBytes()),
+                  TextTable.size(found.getBackup().getSizeBytes()),
                   found.getBackup().getLogIndex(),
                   found.getAssets(),
                   found.getLeases(),

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 public final class AssetTable {
   private AssetTable() {}
 
-  public static Table of(List<Asset> assets) {
+  public static TextTable of(List<Asset> assets) {
     return of(assets, ImmutableListMultimap.of(), false);
   }
 
@@ -28,10 +28,11 @@ public final class AssetTable {
    * @param channels the channels that point to each id
    * @param byUse whether to show the time since the last use instead of the age
    */
-  public static Table of(List<Asset> assets, ListMultimap<String, String> channels, boolean byUse) {
+  public static TextTable of(
+      List<Asset> assets, ListMultimap<String, String> channels, boolean byUse) {
     String time = byUse ? "USED" : "AGE";
-    Table table =
-        new Table(
+    TextTable table =
+        new TextTable(
                 List.of(
                     "ID",
                     "NAME",
@@ -39,7 +40,7 @@ public final class AssetTable {
                     "STATUS",
                     "SIZE",
                     "SHA-256",
-                    new Table.Worded("LEASES", "REFS"),
+                    new TextTable.Worded("LEASES", "REFS"),
                     "CREATED",
                     time,
                     "VERSION",
@@ -50,7 +51,7 @@ public final class AssetTable {
             .fromWidth(channels.isEmpty() ? Integer.MAX_VALUE : 100, "CHANNELS")
             .fromWidth(120, "LABELS")
             .ids("ID")
-            .cut("NAME", "VERSION", "CHANNELS", "LABELS");
+            .truncate("NAME", "VERSION", "CHANNELS", "LABELS");
     if (Terminal.OUTPUT.exists()) { // programs that read a pipe keep these columns
       boolean usual =
           assets.stream().allMatch(asset -> asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR);
@@ -61,17 +62,18 @@ public final class AssetTable {
       table.add(
           asset.getId(),
           asset.getName(),
-          Values.nameOf(asset.getType(), "ASSET_TYPE_"),
-          new Table.Worded(
-              Values.statusOf(asset), Values.nameOf(asset.getStatus(), "ASSET_STATUS_")),
-          Table.size(asset.getSizeBytes()),
+          OptionConverters.nameOf(asset.getType(), "ASSET_TYPE_"),
+          new TextTable.Worded(
+              OptionConverters.statusOf(asset),
+              OptionConverters.nameOf(asset.getStatus(), "ASSET_STATUS_")),
+          TextTable.size(asset.getSizeBytes()),
           asset.getChecksum(),
           asset.getReferenceCount(),
-          Table.time(asset.getCreatedAt()),
-          Table.age(byUse ? asset.getLastAccessedAt() : asset.getCreatedAt()),
+          TextTable.time(asset.getCreatedAt()),
+          TextTable.age(byUse ? asset.getLastAccessedAt() : asset.getCreatedAt()),
           version.apply(asset),
           String.join(",", channels.get(asset.getId())),
-          Table.labels(asset.getLabelsMap()));
+          TextTable.labels(asset.getLabelsMap()));
     }
     return table;
   }

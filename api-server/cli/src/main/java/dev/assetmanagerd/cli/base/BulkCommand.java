@@ -16,7 +16,7 @@ import java.util.function.Function;
 import picocli.CommandLine.Option;
 
 /** A command that does the same to several assets, one after the other. */
-public abstract class BulkCommand extends ChangeCommand {
+public abstract class BulkCommand extends MutatingCommand {
   /** After any other failure, the next asset would fail, too. */
   private static final Set<Integer> OF_ONE_ASSET =
       Set.of(ExitCodes.USAGE, ExitCodes.NOT_FOUND, ExitCodes.CONFLICT, ExitCodes.INTEGRITY);
@@ -50,7 +50,7 @@ public abstract class BulkCommand extends ChangeCommand {
   }
 
   /** Shows the selected assets, and asks at the terminal. Fails unless the user agrees. */
-  protected final void confirm(Consent consent, Table selected, String question)
+  protected final void confirm(Consent consent, TextTable selected, String question)
       throws IOException {
     if (consent.given) {
       return;
@@ -90,7 +90,7 @@ public abstract class BulkCommand extends ChangeCommand {
           throw e;
         }
         out().flush();
-        report(errorLine(client, e) + " [" + Table.shown(name.apply(item)) + "]", e);
+        report(errorLine(client, e) + " [" + TextTable.shown(name.apply(item)) + "]", e);
         boolean overQuota = e.code() == Status.Code.RESOURCE_EXHAUSTED && !e.outcomeUnknown();
         if (!OF_ONE_ASSET.contains(ExitCodes.of(e)) && !overQuota) {
           exitCode = ExitCodes.of(e);
@@ -113,7 +113,7 @@ public abstract class BulkCommand extends ChangeCommand {
     if (structured()) {
       printJson(toJson(response));
     } else if (isForSeveral() && output() == Output.table) {
-      out().println(verb + " " + asset.getId() + " (" + Table.shown(asset.getName()) + ")");
+      out().println(verb + " " + asset.getId() + " (" + TextTable.shown(asset.getName()) + ")");
     } else {
       print(AssetTable.of(List.of(asset)), !hasHeader);
       hasHeader = true;

@@ -19,7 +19,7 @@ final class ContextOption {
               + " unless endpoints are given.")
   private String name = "";
 
-  @Mixin private Contexts.Location location = new Contexts.Location();
+  @Mixin private ConnectionContexts.Location location = new ConnectionContexts.Location();
 
   /**
    * A context replaces all environment variables, and is not used with other endpoints unless the
@@ -39,19 +39,19 @@ final class ContextOption {
         : hasVariable && name.isEmpty()) {
       return;
     }
-    Contexts contexts = location.read();
+    ConnectionContexts contexts = location.read();
     String chosen = name.isEmpty() ? contexts.current() : name;
     if (chosen.isEmpty()) {
       return;
     }
     Map<String, String> settings = contexts.get(chosen);
-    for (String key : Contexts.KEYS) {
+    for (String key : ConnectionContexts.KEYS) {
       String value = settings.getOrDefault(key, "");
       if (!typed.hasMatchedOption("--" + key)) {
         command
             .findOption("--" + key)
             .setValue(
-                key.equals(Contexts.ENDPOINT)
+                key.equals(ConnectionContexts.ENDPOINT)
                     ? List.of(value)
                     : value.isEmpty() ? Path.of("") : contexts.resolve(value));
       }

@@ -52,7 +52,7 @@ final class OfflineNotice implements ClientInterceptor {
         .map(
             age ->
                 "warning: the agent has answered without the cluster, from what it knew %s ago"
-                    .formatted(Table.span(Duration.ofSeconds(age))))
-        .or(() -> Optional.ofNullable(said).map(text -> "warning: " + Table.shown(text)));
+                    .formatted(TextTable.span(Duration.ofSeconds(age))))
+        .or(() -> Optional.ofNullable(said).map(text -> "warning: " + TextTable.shown(text)));
   }
 }

@@ -16,7 +16,7 @@ public abstract class PagedCommand extends RemoteCommand {
    * @param name of the field that holds the items in the JSON output
    * @param next token of the next page; empty on the last page
    */
-  public record Page(String name, List<? extends Message> items, Table table, String next) {}
+  public record Page(String name, List<? extends Message> items, TextTable table, String next) {}
 
   @Option(names = "--all", description = "Prints all pages.")
   private boolean all;

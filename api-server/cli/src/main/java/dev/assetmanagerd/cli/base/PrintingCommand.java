@@ -76,12 +76,14 @@ public abstract class PrintingCommand implements Callable<Integer> {
   }
 
   protected final void printJson(String json) {
-    out().println(output == Output.yaml ? Yaml.of(json) : json);
+    out().println(output == Output.yaml ? YamlWriter.of(json) : json);
   }
 
   /** Prints an item of a stream: a line of JSON, or a document of YAML. */
   protected final void printOneOfMany(String json) {
-    out().println(output == Output.yaml ? "---\n" + Yaml.of(json) : JsonParser.parseString(json));
+    out()
+        .println(
+            output == Output.yaml ? "---\n" + YamlWriter.of(json) : JsonParser.parseString(json));
   }
 
   /**
@@ -92,14 +94,14 @@ public abstract class PrintingCommand implements Callable<Integer> {
     return out().checkError() || System.out.checkError();
   }
 
-  protected final void print(Table table, boolean withHeader) {
+  protected final void print(TextTable table, boolean withHeader) {
     table.print(out(), output, withHeader);
   }
 
   /**
    * Prints a response as JSON or YAML, or else as this table. Returns the exit code for success.
    */
-  protected final int print(Message response, Table table) {
+  protected final int print(Message response, TextTable table) {
     if (structured()) {
       printJson(toJson(response));
     } else {
@@ -128,7 +130,7 @@ public abstract class PrintingCommand implements Callable<Integer> {
   }
 
   protected final void warn(List<String> warnings) {
-    warnings.forEach(text -> err().println("warning: " + Table.shown(text)));
+    warnings.forEach(text -> err().println("warning: " + TextTable.shown(text)));
   }
 
   protected final PrintWriter out() {

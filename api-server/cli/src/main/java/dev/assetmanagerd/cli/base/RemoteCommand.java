@@ -7,7 +7,7 @@ import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.text.FileText;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -88,7 +88,8 @@ public abstract class RemoteCommand extends PrintingCommand {
     } catch (StatusRuntimeException e) { // of a check that the command shares with the nodes
       CallFailedException failure =
           new CallFailedException(
-              e.getStatus().getCode(), Table.shown(String.valueOf(e.getStatus().getDescription())));
+              e.getStatus().getCode(),
+              TextTable.shown(String.valueOf(e.getStatus().getDescription())));
       report(errorLine(failure), failure);
       return ExitCodes.of(failure);
     } catch (BadFileException e) {
@@ -133,15 +134,15 @@ public abstract class RemoteCommand extends PrintingCommand {
     }
     try {
       Duration limit = timeout == null ? defaultTimeout() : timeout;
-      ChannelSecurity security = tls.read(nodes, Endpoint.wantsTls(addresses));
+      ConnectionSecurity security = tls.read(nodes, Endpoint.wantsTls(addresses));
       return new NodeClient(nodes, limit, channel -> security.secure(channel).intercept(offline));
     } catch (IllegalArgumentException e) {
       throw usage(String.valueOf(e.getMessage()));
     }
   }
 
-  protected final TypedCommand typed() {
-    return new TypedCommand(spec.commandLine().getParseResult());
+  protected final EnteredCommandLine typed() {
+    return new EnteredCommandLine(spec.commandLine().getParseResult());
   }
 
   /**
@@ -158,7 +159,7 @@ public abstract class RemoteCommand extends PrintingCommand {
     }
     try (NodeClient brief = client.withNewDeadline(ADVICE_TIMEOUT)) {
       return explain(brief, failure)
-          .map(text -> new CallFailedException(failure.code(), Table.shown(text)))
+          .map(text -> new CallFailedException(failure.code(), TextTable.shown(text)))
           .orElse(failure);
     } catch (CallFailedException e) {
       return failure;
@@ -172,7 +173,7 @@ public abstract class RemoteCommand extends PrintingCommand {
       return errorLine(failure)
           + ". If your cluster is elsewhere, give its address with --endpoint. To start a trial cluster here, run: assetmanagerd dev --agents 2";
     }
-    return errorLine(explained(client, failure)) + AssetNames.hint(spec, client, failure);
+    return errorLine(explained(client, failure)) + AssetNameResolver.hint(spec, client, failure);
   }
 
   /** Formats a failure as one line for standard error. */

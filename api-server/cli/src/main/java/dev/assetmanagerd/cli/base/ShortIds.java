@@ -52,13 +52,13 @@ public final class ShortIds {
           argument instanceof OptionSpec option
               && option.longestName().endsWith("-id")
               && !command.name().equals("list");
-      boolean asset = AssetNames.LABELS.contains(argument.paramLabel());
+      boolean asset = AssetNameResolver.LABELS.contains(argument.paramLabel());
       UnaryOperator<String> expand =
           id ->
-              asset && id.startsWith(AssetNames.PREFIX)
-                  ? AssetNames.idOf(
-                      id.substring(AssetNames.PREFIX.length()),
-                      argument.paramLabel().equals(AssetNames.DELETED),
+              asset && id.startsWith(AssetNameResolver.PREFIX)
+                  ? AssetNameResolver.idOf(
+                      id.substring(AssetNameResolver.PREFIX.length()),
+                      argument.paramLabel().equals(AssetNameResolver.DELETED),
                       client,
                       command.commandLine().getErr())
                   : whole(id, client);

@@ -75,7 +75,7 @@ public enum Terminal {
   }
 
   /** Replaces the middle of a text that is too wide by a gap of one column. */
-  static String cut(String text, int width, String gap) {
+  static String truncate(String text, int width, String gap) {
     if (widthOf(text) <= width) {
       return text;
     }
@@ -88,7 +88,7 @@ public enum Terminal {
     while (widthOf(text.charAt(head)) <= left) {
       left -= widthOf(text.charAt(head++));
     }
-    return Table.shown(text.substring(0, head) + gap + text.substring(tail));
+    return TextTable.shown(text.substring(0, head) + gap + text.substring(tail));
   }
 
   /** Keeps the part of a text around an index, with a gap at each end that is cut. */
@@ -101,6 +101,6 @@ public enum Terminal {
       left -= widthOf(text.charAt(end));
       part.append(text.charAt(end++));
     }
-    return Table.shown(part + (end < text.length() ? gap : ""));
+    return TextTable.shown(part + (end < text.length() ? gap : ""));
   }
 }

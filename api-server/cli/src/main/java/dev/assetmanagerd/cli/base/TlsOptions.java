@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.base;
 
 import dev.assetmanagerd.client.Credentials;
 import dev.assetmanagerd.client.Endpoint;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.SpiffeEndpoint;
 import dev.assetmanagerd.tls.TlsFiles;
 import dev.assetmanagerd.tls.TlsFiles.Source;
@@ -75,14 +75,14 @@ final class TlsOptions {
    * @param https whether an endpoint asks for TLS; without options, the host's SPIFFE agent is used
    * @throws IllegalArgumentException if the options are wrong or a file cannot be read
    */
-  ChannelSecurity read(List<Endpoint> nodes, boolean https) {
+  ConnectionSecurity read(List<Endpoint> nodes, boolean https) {
     if (https && !isSet(authorities) && !isSet(spiffeSocket)) {
       if (spiffeEndpoint.isEmpty()) {
         throw new IllegalArgumentException("--endpoint: https needs --tls-ca or --spiffe-socket");
       }
       spiffeSocket = SpiffeEndpoint.socket(spiffeEndpoint);
     }
-    ChannelSecurity tls = tls();
+    ConnectionSecurity tls = tls();
     if (!isSet(token)) {
       return tls;
     }
@@ -93,7 +93,7 @@ final class TlsOptions {
     return Credentials.withToken(tls, nodes, new Source("--token-file", token));
   }
 
-  private ChannelSecurity tls() {
+  private ConnectionSecurity tls() {
     if (isSet(spiffeSocket)) {
       if (isSet(certificate) || isSet(key) || isSet(authorities)) {
         throw new IllegalArgumentException(
@@ -104,7 +104,7 @@ final class TlsOptions {
     if (!isSet(certificate) && !isSet(key)) {
       return isSet(authorities)
           ? Credentials.trusting(new Source("--tls-ca", authorities))
-          : ChannelSecurity.PLAIN;
+          : ConnectionSecurity.PLAIN;
     }
     if (!isSet(certificate) || !isSet(key) || !isSet(authorities)) {
       throw new IllegalArgumentException(

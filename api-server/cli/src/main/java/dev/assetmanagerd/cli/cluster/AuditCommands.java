@@ -4,9 +4,9 @@ import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
 import dev.assetmanagerd.audit.v1.Event;
 import dev.assetmanagerd.audit.v1.ListEventsRequest;
 import dev.assetmanagerd.audit.v1.ListEventsResponse;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.PagedCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import java.time.Instant;
 import picocli.CommandLine.Command;
@@ -42,14 +42,14 @@ public final class AuditCommands {
     @Option(
         names = "--since",
         paramLabel = "WHEN",
-        converter = Values.Moments.class,
+        converter = OptionConverters.Moments.class,
         description = "Only from this time on: 2026-03-01T12:00:00Z, or 24h for a day ago.")
     private Instant since = Instant.EPOCH;
 
     @Option(
         names = "--until",
         paramLabel = "WHEN",
-        converter = Values.Moments.class,
+        converter = OptionConverters.Moments.class,
         description = "Only before this time, written like --since.")
     private Instant until = Instant.EPOCH;
 
@@ -69,11 +69,11 @@ public final class AuditCommands {
       return new Page("events", page.getEventsList(), table(page), page.getNextPageToken());
     }
 
-    private static Table table(ListEventsResponse page) {
-      Table table =
-          new Table("TIME", "CALLER", "METHOD", "ACTION", "OUTCOME", "INDEX", "IDS")
+    private static TextTable table(ListEventsResponse page) {
+      TextTable table =
+          new TextTable("TIME", "CALLER", "METHOD", "ACTION", "OUTCOME", "INDEX", "IDS")
               .wideOnly("METHOD", "INDEX")
-              .cut("CALLER", "ACTION", "OUTCOME");
+              .truncate("CALLER", "ACTION", "OUTCOME");
       for (Event event : page.getEventsList()) {
         table.add(
             Instant.ofEpochMilli(event.getTimeMillis()).toString(),

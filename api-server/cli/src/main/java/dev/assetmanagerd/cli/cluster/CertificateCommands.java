@@ -1,14 +1,14 @@
 package dev.assetmanagerd.cli.cluster;
 
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
-import dev.assetmanagerd.tls.Fingerprints;
+import dev.assetmanagerd.tls.CertificateFingerprints;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,13 +28,15 @@ import picocli.CommandLine.Parameters;
     description = "Revokes the certificates of clients and hosts.",
     subcommands = {CertificateCommands.RevokeCommand.class, CertificateCommands.ListCommand.class})
 public final class CertificateCommands {
-  private static Table table(Revocations all) {
-    Table table = new Table("SUBJECT", "REVOKED", "BY");
+  private static TextTable table(Revocations all) {
+    TextTable table = new TextTable("SUBJECT", "REVOKED", "BY");
     all.getEntriesList()
         .forEach(
             entry ->
                 table.add(
-                    entry.getSubject(), Table.time(entry.getRevokedAt()), entry.getRevokedBy()));
+                    entry.getSubject(),
+                    TextTable.time(entry.getRevokedAt()),
+                    entry.getRevokedBy()));
     return table;
   }
 
@@ -43,7 +45,7 @@ public final class CertificateCommands {
       description =
           "Revokes certificates, and ends their open calls immediately. Node "
               + "certificates cannot be revoked.")
-  static final class RevokeCommand extends ChangeCommand {
+  static final class RevokeCommand extends MutatingCommand {
     @Parameters(
         paramLabel = "FILE",
         description = "PEM files. The first certificate of each is revoked.")
@@ -76,7 +78,7 @@ public final class CertificateCommands {
             "%s is the certificate of an authority; remove that from TLS_CA_FILE instead",
             file);
         request
-            .addSubjects(Fingerprints.of(certificate))
+            .addSubjects(CertificateFingerprints.of(certificate))
             .setExpiresAt(
                 Math.max(
                     request.getExpiresAt(),
@@ -88,13 +90,13 @@ public final class CertificateCommands {
       return print(
           all,
           request.getSubjectsList().stream()
-              .map(subject -> (undo ? "accepted again: " : "revoked: ") + Table.shown(subject))
+              .map(subject -> (undo ? "accepted again: " : "revoked: ") + TextTable.shown(subject))
               .collect(Collectors.joining("\n")));
     }
 
     private X509Certificate read(Path file) throws IOException {
       try {
-        return Fingerprints.firstCertificate(Files.readAllBytes(file));
+        return CertificateFingerprints.firstCertificate(Files.readAllBytes(file));
       } catch (GeneralSecurityException e) {
         throw usage(file + ": " + e.getMessage());
       }

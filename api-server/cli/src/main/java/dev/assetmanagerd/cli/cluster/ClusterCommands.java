@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.cluster;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
@@ -146,7 +146,7 @@ public final class ClusterCommands {
       var response =
           client.change(
               ClusterServiceGrpc.getCheckClusterMethod(), CheckClusterRequest.getDefaultInstance());
-      Table table = new Table("NODE", "API", "TOOK", "HASH", "RESULT").cut("HASH");
+      TextTable table = new TextTable("NODE", "API", "TOOK", "HASH", "RESULT").truncate("HASH");
       for (CheckedReplica replica : response.getReplicasList()) {
         table.add(
             replica.getNodeId(),
@@ -237,12 +237,12 @@ public final class ClusterCommands {
       if (forPeople()) {
         out().println(node);
       }
-      Table table = new Table("LOGGER", "LEVEL", "ENDS IN").cut("LOGGER");
+      TextTable table = new TextTable("LOGGER", "LEVEL", "ENDS IN").truncate("LOGGER");
       for (LogLevelChange change : response.getChangesList()) {
         table.add(
             change.getLogger().isEmpty() ? "(all)" : change.getLogger(),
             change.getLevel(),
-            Table.span(Duration.ofSeconds(change.getSecondsLeft())));
+            TextTable.span(Duration.ofSeconds(change.getSecondsLeft())));
       }
       return print(response, table);
     }

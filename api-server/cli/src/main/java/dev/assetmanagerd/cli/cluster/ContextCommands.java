@@ -3,11 +3,11 @@ package dev.assetmanagerd.cli.cluster;
 import com.google.common.base.Strings;
 import com.google.protobuf.Struct;
 import com.google.protobuf.Value;
-import dev.assetmanagerd.cli.base.Contexts;
+import dev.assetmanagerd.cli.base.ConnectionContexts;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.JsonStructs;
 import dev.assetmanagerd.cli.base.PrintingCommand;
-import dev.assetmanagerd.cli.base.Structs;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.base.UserEnvironment;
 import dev.assetmanagerd.text.FileText;
 import java.io.IOException;
@@ -36,9 +36,9 @@ import picocli.CommandLine.Parameters;
     })
 public final class ContextCommands {
   private abstract static class FileCommand extends PrintingCommand {
-    @Mixin private Contexts.Location location = new Contexts.Location();
+    @Mixin private ConnectionContexts.Location location = new ConnectionContexts.Location();
 
-    abstract int run(Contexts contexts) throws IOException;
+    abstract int run(ConnectionContexts contexts) throws IOException;
 
     @Override
     public final Integer call() {
@@ -52,15 +52,15 @@ public final class ContextCommands {
       }
     }
 
-    final int save(Contexts contexts, String done) throws IOException {
+    final int save(ConnectionContexts contexts, String done) throws IOException {
       contexts.write();
       return print(json(contexts), done);
     }
 
-    static Struct json(Contexts contexts) {
+    static Struct json(ConnectionContexts contexts) {
       Struct.Builder all = Struct.newBuilder();
       for (String name : contexts.names()) {
-        all.putFields(name, Structs.of(contexts.get(name)));
+        all.putFields(name, JsonStructs.of(contexts.get(name)));
       }
       return Struct.newBuilder()
           .putFields(
@@ -108,11 +108,11 @@ public final class ContextCommands {
     private @Nullable String token;
 
     @Override
-    int run(Contexts contexts) throws IOException {
+    int run(ConnectionContexts contexts) throws IOException {
       Map<String, String> settings =
           new LinkedHashMap<>(contexts.names().contains(name) ? contexts.get(name) : Map.of());
       if (!endpoints.isEmpty()) {
-        settings.put(Contexts.ENDPOINT, String.join(",", endpoints));
+        settings.put(ConnectionContexts.ENDPOINT, String.join(",", endpoints));
       }
       setFile(settings, "tls-ca", authorities);
       setFile(settings, "tls-cert", certificate);
@@ -149,7 +149,7 @@ public final class ContextCommands {
     private boolean none;
 
     @Override
-    int run(Contexts contexts) throws IOException {
+    int run(ConnectionContexts contexts) throws IOException {
       require(none == name.isEmpty(), "give either CONTEXT or --none");
       contexts.use(name);
       for (String variable : List.of("ASSETMANAGERD_CONTEXT", "ASSETMANAGERD_ENDPOINTS")) {
@@ -164,13 +164,13 @@ public final class ContextCommands {
   @Command(name = "list", description = "Lists the contexts.")
   static final class ListCommand extends FileCommand {
     @Override
-    int run(Contexts contexts) {
-      Table table = new Table("NAME", "CURRENT", "ENDPOINTS", "FILES").wideOnly("FILES");
+    int run(ConnectionContexts contexts) {
+      TextTable table = new TextTable("NAME", "CURRENT", "ENDPOINTS", "FILES").wideOnly("FILES");
       for (String name : contexts.names()) {
         Map<String, String> files = new HashMap<>(contexts.get(name));
-        String endpoints = Strings.nullToEmpty(files.remove(Contexts.ENDPOINT));
+        String endpoints = Strings.nullToEmpty(files.remove(ConnectionContexts.ENDPOINT));
         table.add(
-            name, name.equals(contexts.current()) ? "yes" : "", endpoints, Table.labels(files));
+            name, name.equals(contexts.current()) ? "yes" : "", endpoints, TextTable.labels(files));
       }
       return print(json(contexts), table);
     }
@@ -182,7 +182,7 @@ public final class ContextCommands {
     private String name = "";
 
     @Override
-    int run(Contexts contexts) throws IOException {
+    int run(ConnectionContexts contexts) throws IOException {
       var unused = contexts.get(name);
       contexts.remove(name);
       return save(contexts, "deleted: " + name);

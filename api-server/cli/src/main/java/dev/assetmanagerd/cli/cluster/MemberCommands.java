@@ -1,8 +1,8 @@
 package dev.assetmanagerd.cli.cluster;
 
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
@@ -34,10 +34,10 @@ final class MemberCommands {
       if (forPeople()) {
         printCluster(members);
       }
-      Table table =
-          new Table("NODE", "ROLE", "LEADS", "API", "RAFT", "MATCHED", "APPLIED", "CONTACT")
+      TextTable table =
+          new TextTable("NODE", "ROLE", "LEADS", "API", "RAFT", "MATCHED", "APPLIED", "CONTACT")
               .wideOnly("RAFT", "MATCHED")
-              .cut("API");
+              .truncate("API");
       for (Member member : members.getMembersList()) {
         table.add(
             member.getNodeId(),
@@ -94,7 +94,7 @@ final class MemberCommands {
   static final class AddCommand extends MemberCommand {
     @Parameters(
         paramLabel = "HOST:PORT",
-        converter = Values.Addresses.class,
+        converter = OptionConverters.Addresses.class,
         description = "API address of the new node.")
     private String address = "";
 
@@ -203,7 +203,7 @@ final class MemberCommands {
     @Parameters(
         index = "1",
         paramLabel = "HOST:PORT",
-        converter = Values.Addresses.class,
+        converter = OptionConverters.Addresses.class,
         description = "API address of the new node.")
     private String address = "";
 

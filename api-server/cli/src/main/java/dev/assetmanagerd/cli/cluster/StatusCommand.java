@@ -7,7 +7,7 @@ import com.google.gson.JsonObject;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
@@ -122,12 +122,12 @@ final class StatusCommand extends RemoteCommand {
       out().println("cluster " + status.getClusterId());
       out().println("leader  " + (status.getLeader().isEmpty() ? "none" : status.getLeader()));
     }
-    Table table =
-        new Table(
+    TextTable table =
+        new TextTable(
                 "NODE", "ROLE", "API", "TERM", "COMMIT", "APPLIED", "READY", "LEVEL", "STATE",
                 "ERROR")
             .wideOnly("COMMIT", "STATE")
-            .cut("API");
+            .truncate("API");
     for (NodeStatus node : status.getNodesList()) {
       table.add(
           node.getNodeId(),
@@ -138,7 +138,7 @@ final class StatusCommand extends RemoteCommand {
           node.getAppliedIndex(),
           node.getReady() ? "yes" : "no",
           level(node),
-          Table.shortened(node.getStateHash()),
+          TextTable.shortened(node.getStateHash()),
           node.getError());
     }
     print(table, true);

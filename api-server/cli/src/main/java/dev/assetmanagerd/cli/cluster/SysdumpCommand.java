@@ -3,7 +3,7 @@ package dev.assetmanagerd.cli.cluster;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.SecretFile;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.NodeClient;
@@ -56,7 +56,7 @@ final class SysdumpCommand extends RemoteCommand {
         client.read(
             ClusterServiceGrpc.getGetClusterStatusMethod(),
             GetClusterStatusRequest.getDefaultInstance());
-    Table table = new Table("NODE", "API", "RESULT");
+    TextTable table = new TextTable("NODE", "API", "RESULT");
     try (Archive archive = new Archive(file)) {
       archive.add("cluster/status.json", toJson(status));
       archive.add("cluster/members.json", members(client));

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.cli.cluster;
 
 import com.google.gson.JsonObject;
+import dev.assetmanagerd.cli.base.CheckResults;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.Findings;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.cluster.UpgradeRules.Question;
 import dev.assetmanagerd.client.CallFailedException;
@@ -77,7 +77,7 @@ final class UpgradeCheckCommand extends RemoteCommand {
       boolean last = giveUp.isExpired();
       try {
         ClusterView view = ClusterView.take(client);
-        Findings findings = judge(view);
+        CheckResults findings = judge(view);
         if (findings.good() || last) {
           print(view, findings);
           return findings.good() ? ExitCodes.OK : ExitCodes.CONFLICT;
@@ -93,7 +93,7 @@ final class UpgradeCheckCommand extends RemoteCommand {
     }
   }
 
-  private Findings judge(ClusterView view) {
+  private CheckResults judge(ClusterView view) {
     if (without != null
         && view.status().getNodesList().stream()
             .noneMatch(node -> node.getNodeId().equals(without))) {
@@ -105,11 +105,11 @@ final class UpgradeCheckCommand extends RemoteCommand {
     return UpgradeRules.apply(question, view, Clock.systemUTC().instant());
   }
 
-  private void print(ClusterView view, Findings findings) {
+  private void print(ClusterView view, CheckResults findings) {
     if (structured()) {
       JsonObject json = findings.json();
       json.addProperty("leader", UpgradeRules.leader(view).orElse(""));
-      printJson(Findings.text(json));
+      printJson(CheckResults.text(json));
       return;
     }
     if (!forPeople()) {

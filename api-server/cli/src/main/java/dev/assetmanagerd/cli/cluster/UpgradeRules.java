@@ -2,11 +2,11 @@ package dev.assetmanagerd.cli.cluster;
 
 import dev.assetmanagerd.backup.v1.Backup;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
-import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.cli.base.Findings;
+import dev.assetmanagerd.cli.base.CheckResults;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.text.CheckResult;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -47,12 +47,12 @@ final class UpgradeRules {
             .orElseGet(() -> nodes.stream().mapToLong(NodeStatus::getCommitIndex).max().orElse(0));
   }
 
-  static Findings apply(Question question, ClusterView view, Instant now) {
+  static CheckResults apply(Question question, ClusterView view, Instant now) {
     return new UpgradeRules(question, view, now).findings();
   }
 
-  private Findings findings() {
-    List<Finding> all = new ArrayList<>();
+  private CheckResults findings() {
+    List<CheckResult> all = new ArrayList<>();
     all.add(leader());
     all.add(answering());
     all.addAll(stores());
@@ -61,24 +61,24 @@ final class UpgradeRules {
     view.members().value().ifPresent(members -> all.add(membership(members)));
     all.addAll(VersionRules.apply(answered(), question.to()));
     all.add(backup());
-    return new Findings(all);
+    return new CheckResults(all);
   }
 
-  private Finding leader() {
+  private CheckResult leader() {
     Optional<String> leader = leader(view);
     if (leader.isEmpty()) {
       String reason = view.members().error();
-      return Finding.problem(
+      return CheckResult.problem(
           "leader",
           reason.isEmpty() ? "none is known" : "none is known: " + reason,
           "the cluster cannot write; start nodes until a majority runs");
     }
     return leader.equals(question.without())
-        ? Finding.warning(
+        ? CheckResult.warning(
             "leader",
             leader.get() + " leads",
             "upgrade it last, and move leadership first: cluster transfer")
-        : Finding.ok("leader", leader.get() + " leads; it goes last");
+        : CheckResult.ok("leader", leader.get() + " leads; it goes last");
   }
 
   /** Returns the node that reports itself as the leader. */
@@ -93,7 +93,7 @@ final class UpgradeRules {
                     .findFirst());
   }
 
-  private Finding answering() {
+  private CheckResult answering() {
     List<String> missing =
         others()
             .filter(node -> !serves(node))
@@ -104,7 +104,7 @@ final class UpgradeRules {
                         : node.getNodeId() + " is not ready")
             .toList();
     return missing.isEmpty()
-        ? Finding.ok("members", "%d answer and are ready".formatted(others().count()))
+        ? CheckResult.ok("members", "%d answer and are ready".formatted(others().count()))
         : beforeUpgrade(
             "members",
             String.join("; ", missing),
@@ -112,19 +112,19 @@ final class UpgradeRules {
   }
 
   /** A problem even if a majority is left, because the next node would get the same options. */
-  private List<Finding> stores() {
+  private List<CheckResult> stores() {
     return others()
         .filter(node -> !node.getStoreProblem().isEmpty())
         .map(
             node ->
-                Finding.problem(
+                CheckResult.problem(
                     "store",
                     node.getNodeId() + ": " + node.getStoreProblem(),
                     "fix this before you restart another node"))
         .toList();
   }
 
-  private Finding lag() {
+  private CheckResult lag() {
     List<String> behind =
         others()
             .filter(node -> !isSilent(node) && !isCaughtUp(node))
@@ -132,7 +132,7 @@ final class UpgradeRules {
             .toList();
     long most = others().filter(node -> !isSilent(node)).mapToLong(this::lag).max().orElse(0);
     return behind.isEmpty()
-        ? Finding.ok("lag", "%d entries at most".formatted(most))
+        ? CheckResult.ok("lag", "%d entries at most".formatted(most))
         : beforeUpgrade(
             "lag",
             "%s; %d are allowed".formatted(String.join(", ", behind), question.maxLag()),
@@ -143,13 +143,13 @@ final class UpgradeRules {
    * A problem before an upgrade, but only a warning if the question is about one node: the check of
    * the majority then decides whether the others suffice.
    */
-  private Finding beforeUpgrade(String name, String found, String advice) {
+  private CheckResult beforeUpgrade(String name, String found, String advice) {
     return question.without().isPresent()
-        ? Finding.warning(name, found, advice)
-        : Finding.problem(name, found, advice);
+        ? CheckResult.warning(name, found, advice)
+        : CheckResult.problem(name, found, advice);
   }
 
-  private Finding majority(String without) {
+  private CheckResult majority(String without) {
     List<Member> voters =
         view.members().value().map(ListMembersResponse::getMembersList).orElse(List.of()).stream()
             .filter(member -> member.getRole().equals("voter"))
@@ -164,25 +164,25 @@ final class UpgradeRules {
         "without %s, %d of %d voters are ready and caught up, and %d are needed"
             .formatted(without, left, voters.size(), needed);
     return !voters.isEmpty() && left >= needed
-        ? Finding.ok("majority", found)
-        : Finding.problem(
+        ? CheckResult.ok("majority", found)
+        : CheckResult.problem(
             "majority",
             found,
             "keep " + without + " running until the others are ready and caught up");
   }
 
-  private static Finding membership(ListMembersResponse members) {
+  private static CheckResult membership(ListMembersResponse members) {
     return members.getChanging()
-        ? Finding.problem(
+        ? CheckResult.problem(
             "membership",
             "a change of the members is in progress",
             "wait until it is done (--wait)")
-        : Finding.ok("membership", "no change in progress");
+        : CheckResult.ok("membership", "no change in progress");
   }
 
-  private Finding backup() {
+  private CheckResult backup() {
     if (view.backups().value().isEmpty()) {
-      return Finding.problem(
+      return CheckResult.problem(
           "backup", "unknown: " + view.backups().error(), "find out with: backup list");
     }
     ListBackupsResponse known = view.backups().value().get();
@@ -197,18 +197,18 @@ final class UpgradeRules {
     return noBackup("there is none yet", known.getHasPlace());
   }
 
-  private Finding judged(Duration age, boolean hasPlace) {
+  private CheckResult judged(Duration age, boolean hasPlace) {
     String found = "the latest is %s old".formatted(age(age));
     return age.compareTo(question.maxBackupAge()) <= 0
-        ? Finding.ok("backup", found)
+        ? CheckResult.ok("backup", found)
         : noBackup(found + ", and " + age(question.maxBackupAge()) + " are allowed", hasPlace);
   }
 
   /** Without a configured location, {@code backup create} needs {@code --to}. */
-  private static Finding noBackup(String found, boolean hasPlace) {
+  private static CheckResult noBackup(String found, boolean hasPlace) {
     return hasPlace
-        ? Finding.problem("backup", found, "make one: backup create")
-        : Finding.warning(
+        ? CheckResult.problem("backup", found, "make one: backup create")
+        : CheckResult.warning(
             "backup",
             found
                 + ", and no location is configured (default backups do not count: they retain no blobs, and are soon replaced)",

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.cli.cluster;
 
-import dev.assetmanagerd.cli.base.Finding;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.prefetch.v1.Agent;
+import dev.assetmanagerd.text.CheckResult;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -29,7 +29,7 @@ final class VersionRules {
    * @param nodes that answered
    * @param to the version to install, if it is known
    */
-  static List<Finding> apply(List<NodeStatus> nodes, Optional<String> to) {
+  static List<CheckResult> apply(List<NodeStatus> nodes, Optional<String> to) {
     Map<String, List<String>> byVersion =
         nodes.stream()
             .collect(
@@ -37,7 +37,7 @@ final class VersionRules {
                     NodeStatus::getVersion,
                     TreeMap::new,
                     Collectors.mapping(NodeStatus::getNodeId, Collectors.toList())));
-    List<Finding> all = new ArrayList<>();
+    List<CheckResult> all = new ArrayList<>();
     all.add(versions(byVersion));
     to.ifPresent(target -> all.add(step(byVersion, target)));
     all.add(formatLevel(nodes));
@@ -71,12 +71,12 @@ final class VersionRules {
                 + listed(older));
   }
 
-  private static Finding versions(Map<String, List<String>> byVersion) {
+  private static CheckResult versions(Map<String, List<String>> byVersion) {
     String found = listed(byVersion);
     if (byVersion.size() <= 1 || allWorkWithEachOther(byVersion.keySet())) {
-      return Finding.ok("versions", found);
+      return CheckResult.ok("versions", found);
     }
-    return Finding.problem(
+    return CheckResult.problem(
         "versions",
         found,
         ONE_MINOR + "; install the same version on all nodes before the next step");
@@ -92,21 +92,21 @@ final class VersionRules {
                         .allMatch(other -> one.orElseThrow().worksWith(other.orElseThrow())));
   }
 
-  private static Finding step(Map<String, List<String>> byVersion, String to) {
+  private static CheckResult step(Map<String, List<String>> byVersion, String to) {
     String found = "from %s to %s".formatted(String.join(" and ", byVersion.keySet()), to);
     if (byVersion.keySet().equals(Set.of(to))) {
-      return Finding.ok("step", "all run " + to + " already");
+      return CheckResult.ok("step", "all run " + to + " already");
     }
     Optional<ReleaseNumber> target = ReleaseNumber.of(to);
     List<Optional<ReleaseNumber>> from =
         byVersion.keySet().stream().map(ReleaseNumber::of).toList();
     if (target.isEmpty() || from.stream().anyMatch(Optional::isEmpty)) {
-      return Finding.problem(
+      return CheckResult.problem(
           "step", found, "only steps between versions such as 0.2.1 can be checked");
     }
     List<ReleaseNumber> numbers = from.stream().map(Optional::orElseThrow).toList();
     if (!numbers.stream().allMatch(target.get()::worksWith)) {
-      return Finding.problem(
+      return CheckResult.problem(
           "step",
           found,
           ONE_MINOR
@@ -114,20 +114,20 @@ final class VersionRules {
     }
     // A node that runs the older version proves that it knows the cluster's format level.
     return numbers.stream().allMatch(target.get()::isBefore)
-        ? Finding.warning(
+        ? CheckResult.warning(
             "step",
             found + ", an older version",
             "the older version starts only if it supports the cluster's format level; try it on one node")
-        : Finding.ok("step", found);
+        : CheckResult.ok("step", found);
   }
 
-  private static Finding formatLevel(Collection<NodeStatus> nodes) {
+  private static CheckResult formatLevel(Collection<NodeStatus> nodes) {
     Set<Integer> levels =
         nodes.stream().map(NodeStatus::getFormatLevel).collect(Collectors.toSet());
     int highest = nodes.stream().mapToInt(NodeStatus::getFormatLevel).max().orElse(0);
     int known = nodes.stream().mapToInt(VersionRules::highestKnown).min().orElse(0);
     if (levels.size() != 1) {
-      return Finding.problem(
+      return CheckResult.problem(
           "format-level",
           nodes.stream()
               .map(node -> node.getNodeId() + " is at " + node.getFormatLevel())
@@ -140,19 +140,19 @@ final class VersionRules {
   /**
    * @param known the highest level that all nodes know
    */
-  private static Finding formatLevel(int highest, int known) {
+  private static CheckResult formatLevel(int highest, int known) {
     if (highest > known) {
-      return Finding.problem(
+      return CheckResult.problem(
           "format-level",
           "%d, and a node's program knows %d at most".formatted(highest, known),
           "first install a newer program on that node");
     }
     return highest < known
-        ? Finding.warning(
+        ? CheckResult.warning(
             "format-level",
             "%d, and all nodes know %d".formatted(highest, known),
             "raise it when no node has to return to the older program: cluster upgrade")
-        : Finding.ok("format-level", Integer.toString(highest));
+        : CheckResult.ok("format-level", Integer.toString(highest));
   }
 
   private static int highestKnown(NodeStatus node) {

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.help;
 
 import com.google.common.io.Resources;
-import dev.assetmanagerd.cli.base.Contexts;
+import dev.assetmanagerd.cli.base.ConnectionContexts;
 import dev.assetmanagerd.cli.base.PrintingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import java.io.IOException;
@@ -28,7 +28,7 @@ public final class CommandHelp {
 
   private static final Set<String> COMMON =
       Stream.concat(
-              Contexts.KEYS.stream(),
+              ConnectionContexts.KEYS.stream(),
               Stream.of(
                   "context",
                   "contexts-file",

@@ -2,10 +2,10 @@ package dev.assetmanagerd.cli.help;
 
 import com.google.common.collect.Streams;
 import com.google.common.io.Resources;
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.Contexts;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.ConnectionContexts;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.base.UserEnvironment;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -134,12 +134,12 @@ public final class CompletionCommand implements Callable<Integer> {
     OptionSpec own = command.optionsMap().get(name);
     return own != null
         ? own
-        : CommandSpec.forAnnotatedObject(new Candidates("", "")).optionsMap().get(name);
+        : CommandSpec.forAnnotatedObject(new CompletionCandidates("", "")).optionsMap().get(name);
   }
 
   private void remember(OptionSpec option, String value) {
     String name = option.longestName();
-    if (name.startsWith("--context") || Contexts.KEYS.contains(name.substring(2))) {
+    if (name.startsWith("--context") || ConnectionContexts.KEYS.contains(name.substring(2))) {
       connection.add(name + "=" + UserEnvironment.withHome(value));
     }
   }
@@ -157,21 +157,23 @@ public final class CompletionCommand implements Callable<Integer> {
       String member = typed.substring(typed.indexOf('=') + 1);
       offer(
           member,
-          typed.contains("=") ? new Candidates("ID|CHANNEL", member).find(connection) : List.of());
+          typed.contains("=")
+              ? new CompletionCandidates("ID|CHANNEL", member).find(connection)
+              : List.of());
     } else {
       boolean deleted =
           argument.paramLabel().equals("ASSET-NAME")
               && argument.command().args().stream()
-                  .anyMatch(each -> each.paramLabel().equals(AssetNames.DELETED));
-      String label = deleted ? Candidates.DELETED_NAME : argument.paramLabel();
-      offer(typed, new Candidates(label, typed).find(connection));
+                  .anyMatch(each -> each.paramLabel().equals(AssetNameResolver.DELETED));
+      String label = deleted ? CompletionCandidates.DELETED_NAME : argument.paramLabel();
+      offer(typed, new CompletionCandidates(label, typed).find(connection));
     }
   }
 
   private void offer(String typed, Iterable<String> candidates) {
     PrintWriter out = spec.commandLine().getOut();
     out.println("words");
-    out.println(Table.shown("=" + typed).substring(1));
+    out.println(TextTable.shown("=" + typed).substring(1));
     Streams.stream(candidates)
         .filter(candidate -> candidate.startsWith(typed) && PLAIN.matcher(candidate).matches())
         .distinct()

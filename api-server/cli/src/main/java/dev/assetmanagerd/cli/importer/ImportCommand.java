@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.importer;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.importer.olddaemon.OldDatabase;
 import dev.assetmanagerd.importer.olddaemon.OldDatabaseException;
@@ -158,8 +158,8 @@ public final class ImportCommand extends RemoteCommand {
       printJson(toJson(summary));
       return;
     }
-    Table table =
-        new Table(
+    TextTable table =
+        new TextTable(
             "", "READ", dryRun ? "WOULD IMPORT" : "IMPORTED", "UNCHANGED", "LEFT OUT", "SKIPPED");
     row(table, "assets", summary.getAssets());
     row(table, "leases", summary.getLeases());
@@ -176,7 +176,10 @@ public final class ImportCommand extends RemoteCommand {
       for (ImportRecord example : group.getExamplesList()) {
         out()
             .println(
-                "  " + Table.shown(example.getId()) + ": " + Table.shown(example.getMessage()));
+                "  "
+                    + TextTable.shown(example.getId())
+                    + ": "
+                    + TextTable.shown(example.getMessage()));
       }
     }
     out()
@@ -189,7 +192,7 @@ public final class ImportCommand extends RemoteCommand {
                 dryRun ? "; nothing was changed" : ""));
   }
 
-  private static void row(Table table, String name, ImportCounts counts) {
+  private static void row(TextTable table, String name, ImportCounts counts) {
     table.add(
         name,
         counts.getRead(),

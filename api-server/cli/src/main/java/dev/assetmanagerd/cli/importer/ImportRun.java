@@ -4,7 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.importer.olddaemon.OldDatabase;
 import dev.assetmanagerd.importer.olddaemon.OldDatabaseException;
-import dev.assetmanagerd.importer.olddaemon.OldRows;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseRowSink;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import dev.assetmanagerd.importer.v1.ImportResult.Verdict;
@@ -18,7 +18,7 @@ import java.util.Locale;
  * Imports a database once: first all assets with their labels, then all leases, so that each lease
  * finds its asset.
  */
-final class ImportRun implements OldRows {
+final class ImportRun implements OldDatabaseRowSink {
   private final OldDatabase database;
   private final ImportBatches batches;
   private final ImportReport report;

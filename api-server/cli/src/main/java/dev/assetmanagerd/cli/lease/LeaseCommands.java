@@ -3,12 +3,12 @@ package dev.assetmanagerd.cli.lease;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.AcquireLeasesRequest;
@@ -43,22 +43,24 @@ import picocli.CommandLine.Parameters;
       LeaseCommands.ReleaseHolderCommand.class
     })
 public final class LeaseCommands {
-  static Table table(List<Lease> leases) {
-    Table table =
-        new Table("ID", "ASSET", "HOLDER", "ACQUIRED", "TTL", "ENDS IN", "SESSION")
+  static TextTable table(List<Lease> leases) {
+    TextTable table =
+        new TextTable("ID", "ASSET", "HOLDER", "ACQUIRED", "TTL", "ENDS IN", "SESSION")
             .wideOnly("ACQUIRED", "TTL")
             .ids("ID", "ASSET", "SESSION")
-            .cut("HOLDER");
+            .truncate("HOLDER");
     for (Lease lease : leases) {
       table.add(
           lease.getId(),
           lease.getAssetId(),
           lease.getAcquiredBy(),
-          Table.time(lease.getAcquiredAt()),
-          lease.getTtlSeconds() == 0 ? "" : Table.span(Duration.ofSeconds(lease.getTtlSeconds())),
+          TextTable.time(lease.getAcquiredAt()),
+          lease.getTtlSeconds() == 0
+              ? ""
+              : TextTable.span(Duration.ofSeconds(lease.getTtlSeconds())),
           lease.getExpiresInMillis() == 0
               ? ""
-              : Table.span(Duration.ofMillis(lease.getExpiresInMillis())),
+              : TextTable.span(Duration.ofMillis(lease.getExpiresInMillis())),
           lease.getSessionId());
     }
     return table;
@@ -108,7 +110,7 @@ public final class LeaseCommands {
   @Command(
       name = "acquire",
       description = "Takes a lease on each of several assets, or on none if one cannot be leased.")
-  static final class AcquireCommand extends ChangeCommand {
+  static final class AcquireCommand extends MutatingCommand {
     @Parameters(arity = "1..*", paramLabel = "ASSET-ID", description = "Ids of the assets.")
     private List<String> ids = new ArrayList<>();
 
@@ -133,7 +135,7 @@ public final class LeaseCommands {
       description =
           "Restarts the TTL of leases. If some of them do not exist, the others are renewed and the exit"
               + " code is 4.")
-  static final class RenewCommand extends ChangeCommand {
+  static final class RenewCommand extends MutatingCommand {
     @Parameters(arity = "1..*", paramLabel = "LEASE-ID", description = "Ids of the leases.")
     private List<String> ids = new ArrayList<>();
 
@@ -182,7 +184,7 @@ public final class LeaseCommands {
 
     @Override
     protected Page page(NodeClient client, int size, String token) {
-      assetId = AssetNames.targetOf(assetId, client);
+      assetId = AssetNameResolver.targetOf(assetId, client);
       var request =
           ListLeasesRequest.newBuilder()
               .setAssetId(assetId)
@@ -212,7 +214,7 @@ public final class LeaseCommands {
   }
 
   @Command(name = "release", description = "Releases a lease.")
-  public static final class ReleaseCommand extends ChangeCommand {
+  public static final class ReleaseCommand extends MutatingCommand {
     @Parameters(paramLabel = "LEASE-ID", description = "Id of the lease, as acquire printed it.")
     private String id = "";
 
@@ -231,7 +233,7 @@ public final class LeaseCommands {
   }
 
   @Command(name = "release-holder", description = "Releases all leases of a holder.")
-  static final class ReleaseHolderCommand extends ChangeCommand {
+  static final class ReleaseHolderCommand extends MutatingCommand {
     @Parameters(paramLabel = "WHO", description = "The holder, such as the id of a VM.")
     private String holder = "";
 

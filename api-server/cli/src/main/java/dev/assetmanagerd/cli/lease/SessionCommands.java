@@ -1,12 +1,12 @@
 package dev.assetmanagerd.cli.lease;
 
 import com.google.common.base.Splitter;
-import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.ShortIds;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.lease.v1.AttachLeasesRequest;
 import dev.assetmanagerd.lease.v1.CloseSessionRequest;
@@ -43,20 +43,20 @@ import picocli.CommandLine.Parameters;
       SessionCommands.CloseCommand.class
     })
 public final class SessionCommands {
-  private static Table table(List<Session> sessions) {
-    Table table =
-        new Table("ID", "HOST", "OPENED", "TTL", "GRACE", "ENDS IN", "LEASES")
+  private static TextTable table(List<Session> sessions) {
+    TextTable table =
+        new TextTable("ID", "HOST", "OPENED", "TTL", "GRACE", "ENDS IN", "LEASES")
             .wideOnly("OPENED")
             .ids("ID")
-            .cut("HOST");
+            .truncate("HOST");
     for (Session session : sessions) {
       table.add(
           session.getId(),
           session.getHost(),
-          Table.time(session.getOpenedAt()),
-          Table.span(Duration.ofMillis(session.getTtlMillis())),
-          Table.span(Duration.ofMillis(session.getGraceMillis())),
-          Table.span(Duration.ofMillis(session.getExpiresInMillis())),
+          TextTable.time(session.getOpenedAt()),
+          TextTable.span(Duration.ofMillis(session.getTtlMillis())),
+          TextTable.span(Duration.ofMillis(session.getGraceMillis())),
+          TextTable.span(Duration.ofMillis(session.getExpiresInMillis())),
           session.getLeaseCount());
     }
     return table;
@@ -65,7 +65,7 @@ public final class SessionCommands {
   @Command(
       name = "open",
       description = "Opens a session for a host, or renews it if the id already exists.")
-  static final class OpenCommand extends ChangeCommand {
+  static final class OpenCommand extends MutatingCommand {
     @Parameters(paramLabel = "HOST", description = "Name of the host.")
     private String host = "";
 
@@ -109,7 +109,7 @@ public final class SessionCommands {
   }
 
   @Command(name = "keep", description = "Keeps a session and all of its leases alive.")
-  static final class KeepCommand extends ChangeCommand {
+  static final class KeepCommand extends MutatingCommand {
     @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")
     private String id = "";
 
@@ -126,7 +126,7 @@ public final class SessionCommands {
       description =
           "Moves leases into a session. If some of them do not exist, the others are attached and the"
               + " exit code is 4.")
-  static final class AttachCommand extends ChangeCommand {
+  static final class AttachCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "SESSION-ID", description = "Id of the session.")
     private String sessionId = "";
 
@@ -172,7 +172,8 @@ public final class SessionCommands {
               .addAllRunning(running.stream().map(text -> vm(text, client)).toList())
               .build();
       var response = client.read(LeaseServiceGrpc.getReconcileSessionMethod(), request);
-      Table table = new Table("DIFFERENCE", "VM", "ASSET", "LEASE").ids("ASSET", "LEASE").cut("VM");
+      TextTable table =
+          new TextTable("DIFFERENCE", "VM", "ASSET", "LEASE").ids("ASSET", "LEASE").truncate("VM");
       for (Missing missing : response.getMissingList()) {
         table.add("missing", missing.getAcquiredBy(), missing.getAssetId(), "");
       }
@@ -214,7 +215,7 @@ public final class SessionCommands {
   }
 
   @Command(name = "close", description = "Ends a session and all of its leases.")
-  static final class CloseCommand extends ChangeCommand {
+  static final class CloseCommand extends MutatingCommand {
     @Parameters(paramLabel = "SESSION-ID", description = "Id of the session.")
     private String id = "";
 

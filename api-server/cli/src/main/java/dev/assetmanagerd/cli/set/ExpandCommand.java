@@ -4,7 +4,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.PrintingCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.LayeredPack;
 import dev.assetmanagerd.packing.Packs;
@@ -68,7 +68,7 @@ final class ExpandCommand extends PrintingCommand {
           "--to: %s is not a regular file",
           to);
       expand(file, members, to, OutputFile.of(to).secret());
-      return print(file, "expanded to " + Table.size(file.getSizeBytes()));
+      return print(file, "expanded to " + TextTable.size(file.getSizeBytes()));
     } catch (BadPackException e) {
       err()
           .println(

@@ -14,7 +14,7 @@ import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.Manifest;
 import io.grpc.StatusRuntimeException;

@@ -5,9 +5,9 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.asset.SignatureCommands;
 import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.ChangeCommand;
 import dev.assetmanagerd.cli.base.ExitCodes;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -24,7 +24,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** What {@code set create} and {@code set upload} have in common. */
-abstract class NewSetCommand extends ChangeCommand {
+abstract class NewSetCommand extends MutatingCommand {
   @Mixin private SetCommands.Details set = new SetCommands.Details();
   @Mixin private DiskOptions disks = new DiskOptions();
 
@@ -74,7 +74,7 @@ abstract class NewSetCommand extends ChangeCommand {
         CreateSetRequest.newBuilder()
             .setId(set.id)
             .setName(set.name)
-            .putAllLabels(Values.Label.map(set.labels))
+            .putAllLabels(OptionConverters.Label.map(set.labels))
             .setCreatedBy(System.getProperty("user.name", ""))
             .setManifest(manifest)
             .addAllSignatures(signatures)

@@ -3,7 +3,7 @@ package dev.assetmanagerd.cli.set;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.cli.asset.Download;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.NodeClient;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -36,7 +36,11 @@ public final class PackDirectory implements AutoCloseable {
 
   /** Returns the verified bytes of a member; empty if there is no checksum. */
   Optional<Path> download(
-      String id, String checksum, NodeClient client, Progress.Options progress, PrintWriter err)
+      String id,
+      String checksum,
+      NodeClient client,
+      TransferProgress.Options progress,
+      PrintWriter err)
       throws IOException {
     if (checksum.isEmpty()) {
       return Optional.empty();

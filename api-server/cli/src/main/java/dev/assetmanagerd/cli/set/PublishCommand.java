@@ -1,10 +1,10 @@
 package dev.assetmanagerd.cli.set;
 
 import dev.assetmanagerd.cli.base.AssetTable;
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
     name = "publish",
     description =
         "Stores the files of a paused VM as a snapshot, and waits for the upload. Call the agent of the VM's host. The snapshot can only be resumed on the same kind of CPU.")
-final class PublishCommand extends ChangeCommand {
+final class PublishCommand extends MutatingCommand {
   private static final Duration TIMEOUT = Duration.ofHours(1);
   private static final Duration PAUSE = Duration.ofMillis(500);
   private static final int MAX_QUICK_FAILURES = 20;
@@ -52,7 +52,7 @@ final class PublishCommand extends ChangeCommand {
           "The VM's previous snapshot, or the set that it booted from. Needed only if this agent did not prepare the directory.")
   private String parent = "";
 
-  @Mixin private FileOptions marks = new FileOptions();
+  @Mixin private SaveFileOptions marks = new SaveFileOptions();
 
   @Option(names = "--packed", description = "Stores only the changed pages, compressed.")
   private boolean packed;
@@ -119,7 +119,7 @@ final class PublishCommand extends ChangeCommand {
       var unused = await(client, response.getId());
     }
     // Whole ids: short ones match nothing until the set is durable.
-    Table table = new Table("ID", "STATE", "LEASE");
+    TextTable table = new TextTable("ID", "STATE", "LEASE");
     table.add(response.getId(), noWait ? "uploading" : "durable", response.getLeaseId());
     return print(response, table);
   }
@@ -134,7 +134,7 @@ final class PublishCommand extends ChangeCommand {
             .addAllOmit(marks.omitted())
             .setId(set.id)
             .setName(set.name)
-            .putAllLabels(Values.Label.map(set.labels))
+            .putAllLabels(OptionConverters.Label.map(set.labels))
             .setMonitor(monitor)
             .putAllRequires(set.requires.all());
     require(vm != null || (keep == null && ttl == null), "--keep and --ttl need --vm");

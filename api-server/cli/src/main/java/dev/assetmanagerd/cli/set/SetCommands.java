@@ -4,12 +4,12 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
@@ -63,9 +63,9 @@ public final class SetCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description = "A label. May be given several times.")
-    List<Values.Label> labels = new ArrayList<>();
+    List<OptionConverters.Label> labels = new ArrayList<>();
 
-    @Mixin RequireOption requires = new RequireOption();
+    @Mixin HostRequirementOption requires = new HostRequirementOption();
   }
 
   @Command(
@@ -101,7 +101,7 @@ public final class SetCommands {
         variant
             .addFilesBuilder()
             .setName(parts[0])
-            .setAssetId(AssetNames.resolve(parts[1], client, err()));
+            .setAssetId(AssetNameResolver.resolve(parts[1], client, err()));
       }
       return List.of(variant.build());
     }
@@ -110,7 +110,7 @@ public final class SetCommands {
     void complete(NodeClient client, SetFile.Builder file) {
       var request = GetAssetRequest.newBuilder().setId(file.getAssetId()).build();
       Asset member = client.read(AssetManagerServiceGrpc.getGetAssetMethod(), request).getAsset();
-      require(!SetContent.isSet(member), "%s is a set, and sets do not nest", member.getId());
+      require(!SetWithManifest.isSet(member), "%s is a set, and sets do not nest", member.getId());
       require(!member.getChecksum().isEmpty(), "%s has no checksum", member.getId());
       file.setChecksum(member.getChecksum())
           .setSizeBytes(file.hasPack() ? file.getSizeBytes() : member.getSizeBytes())
@@ -132,8 +132,8 @@ public final class SetCommands {
     @Override
     protected int run(NodeClient client) {
       GetSetResponse set = get(client, id);
-      Table table =
-          new Table("FILE", "VARIANT", "SIZE", "PLACED", "ASSET", "SHA-256")
+      TextTable table =
+          new TextTable("FILE", "VARIANT", "SIZE", "PLACED", "ASSET", "SHA-256")
               .ids("ASSET")
               .wideOnly("SHA-256");
       int number = 0;
@@ -145,7 +145,7 @@ public final class SetCommands {
                   "variant "
                       + number
                       + " requires "
-                      + Table.shown(Table.labels(variant.getRequiresMap())));
+                      + TextTable.shown(TextTable.labels(variant.getRequiresMap())));
         }
         for (SetFile file : variant.getFilesList()) {
           String placed =
@@ -155,7 +155,7 @@ public final class SetCommands {
           table.add(
               file.getName(),
               number,
-              Table.size(file.getSizeBytes()),
+              TextTable.size(file.getSizeBytes()),
               placed,
               file.getAssetId(),
               file.getChecksum());
@@ -166,7 +166,7 @@ public final class SetCommands {
 
     private static String placed(SetFile file) {
       if (file.getExtendToBytes() > 0) {
-        return "extended to " + Table.size(file.getExtendToBytes());
+        return "extended to " + TextTable.size(file.getExtendToBytes());
       }
       return file.getEmpty() ? "empty" : file.getShared() ? "shared" : "copied";
     }

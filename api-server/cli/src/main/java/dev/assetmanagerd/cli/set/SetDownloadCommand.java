@@ -3,13 +3,13 @@ package dev.assetmanagerd.cli.set;
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.asset.Download;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -58,7 +58,7 @@ final class SetDownloadCommand extends RemoteCommand {
       description = "The number of the variant in \"set get\". Needed if there are several.")
   private @Nullable Integer number;
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -90,10 +90,10 @@ final class SetDownloadCommand extends RemoteCommand {
             .filter(file -> !file.getEmpty())
             .sorted(Comparator.comparing(SetFile::getName))
             .toList();
-    Table table = new Table("PATH", "SIZE");
+    TextTable table = new TextTable("PATH", "SIZE");
     for (SetFile file : files) {
-      download(file, SetContent.idsOf(set.getMembersList()), client);
-      table.add(directory.resolve(file.getName()), Table.size(file.getSizeBytes()));
+      download(file, SetWithManifest.idsOf(set.getMembersList()), client);
+      table.add(directory.resolve(file.getName()), TextTable.size(file.getSizeBytes()));
     }
     Path part = directory.resolve(UUID.randomUUID() + ".part");
     try {

@@ -2,13 +2,13 @@ package dev.assetmanagerd.cli.set;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.cli.asset.UploadedFile;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.cli.asset.UploadSourceFile;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SettingsFile;
-import dev.assetmanagerd.packing.Layers;
+import dev.assetmanagerd.manifest.VmSettingsFile;
+import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -84,7 +84,7 @@ final class SetUploadCommand extends NewSetCommand {
   /** What is sent instead of the files, by their names. */
   private final Map<String, Path> packFiles = new HashMap<>();
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -95,9 +95,9 @@ final class SetUploadCommand extends NewSetCommand {
   List<Variant> variants(NodeClient client) throws IOException {
     Map<String, SetFile.Builder> files = listed();
     require(
-        snapshot || !files.containsKey(SettingsFile.NAME),
+        snapshot || !files.containsKey(VmSettingsFile.NAME),
         "DIR: %s may hold secrets; remove it, or add --snapshot",
-        SettingsFile.NAME);
+        VmSettingsFile.NAME);
     Variant described =
         files.remove(Manifests.FILE_NAME) == null ? Variant.getDefaultInstance() : described();
     for (SetFile was : described.getFilesList()) {
@@ -152,7 +152,7 @@ final class SetUploadCommand extends NewSetCommand {
               .map(path -> new Packs.Base(path, below.getBaseChecksum(), below.getBasePacked()));
       Path target = packs.newFile();
       FileVersion before = FileVersion.of(source);
-      file.mergeFrom(Packs.write(Layers.of(source), bytes, target));
+      file.mergeFrom(Packs.write(LayeredFile.of(source), bytes, target));
       require(
           before.equals(FileVersion.of(source)),
           "%s has changed while it was read; upload it when it is complete",
@@ -205,7 +205,7 @@ final class SetUploadCommand extends NewSetCommand {
 
   @Override
   void complete(NodeClient client, SetFile.Builder file) throws IOException {
-    file.setChecksum(UploadedFile.sha256(sent(file.getName())));
+    file.setChecksum(UploadSourceFile.sha256(sent(file.getName())));
   }
 
   @Override
@@ -228,7 +228,7 @@ final class SetUploadCommand extends NewSetCommand {
     Packs.warningOfZeros(zeros).ifPresent(text -> err().println("warning: " + text));
     var method =
         snapshot ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
-    try (Progress shown = progress.start(directory.toString(), bytes, err())) {
+    try (TransferProgress shown = progress.start(directory.toString(), bytes, err())) {
       return changeOnce(
           client,
           channel ->

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.cli.set;
 
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.v1.DeleteVmRequest;
 import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
@@ -50,25 +50,25 @@ public final class SnapshotCommands {
           client.read(
               SetServiceGrpc.getListSetsMethod(),
               ListSetsRequest.newBuilder().setVm(vm).setPageSize(size).setPageToken(token).build());
-      Table table =
-          new Table("ID", "VM", "PARENT", "AGE", "STATE", "FULL", "STORED").ids("ID", "PARENT");
+      TextTable table =
+          new TextTable("ID", "VM", "PARENT", "AGE", "STATE", "FULL", "STORED").ids("ID", "PARENT");
       for (SetSummary set : page.getSetsList()) {
         stored.accept(set.getStoredBytes());
         table.add(
             set.getAsset().getId(),
             set.getVm(),
             set.getParent(),
-            Table.age(set.getAsset().getCreatedAt()),
+            TextTable.age(set.getAsset().getCreatedAt()),
             set.getState() + (set.getNote().getDoubtsCount() > 0 ? ", doubtful" : ""),
-            Table.size(set.getFullBytes()),
-            Table.size(set.getStoredBytes()));
+            TextTable.size(set.getFullBytes()),
+            TextTable.size(set.getStoredBytes()));
       }
       return new Page("sets", page.getSetsList(), table, page.getNextPageToken());
     }
 
     @Override
     protected Optional<String> summary() {
-      return Optional.of(Table.size(stored.getSum()) + " stored in all")
+      return Optional.of(TextTable.size(stored.getSum()) + " stored in all")
           .filter(any -> stored.getCount() > 1);
     }
   }
@@ -84,16 +84,16 @@ public final class SnapshotCommands {
           client.read(
               SetServiceGrpc.getListPendingSnapshotsMethod(),
               ListPendingSnapshotsRequest.getDefaultInstance());
-      Table table =
-          new Table("ID", "VM", "PARENT", "AGE", "SIZE", "DIRECTORY", "PROBLEM")
+      TextTable table =
+          new TextTable("ID", "VM", "PARENT", "AGE", "SIZE", "DIRECTORY", "PROBLEM")
               .wideOnly("DIRECTORY");
       for (PendingSnapshot one : response.getSnapshotsList()) {
         table.add(
             one.getId(),
             one.getVm(),
             one.getParent(),
-            Table.age(one.getAcceptedAt()),
-            Table.size(one.getHeldBytes()),
+            TextTable.age(one.getAcceptedAt()),
+            TextTable.size(one.getHeldBytes()),
             one.getDirectory(),
             one.getProblem());
       }
@@ -105,7 +105,7 @@ public final class SnapshotCommands {
       name = "discard",
       description =
           "Permanently deletes a save that has not been uploaded. Call the agent that has it.")
-  public static final class DiscardCommand extends ChangeCommand {
+  public static final class DiscardCommand extends MutatingCommand {
     @Parameters(
         paramLabel = "SAVE",
         description = "The id of the save, as shown by \"vm pending\".")
@@ -127,7 +127,7 @@ public final class SnapshotCommands {
       description =
           "Deletes all snapshots of a VM. If you call an agent, it also discards the "
               + "VM's snapshots that it has not uploaded yet.")
-  static final class DeleteVmCommand extends ChangeCommand {
+  static final class DeleteVmCommand extends MutatingCommand {
     @Parameters(paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 

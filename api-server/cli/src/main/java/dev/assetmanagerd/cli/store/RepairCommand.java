@@ -4,7 +4,7 @@ import com.google.common.base.Ascii;
 import com.google.common.base.Stopwatch;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
 import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
@@ -61,7 +61,7 @@ final class RepairCommand extends RemoteCommand {
     if (left.isEmpty()) {
       return print(all, "the store has the blobs of all assets");
     }
-    Table table = new Table("ID", "TYPE", "NAME", "VM", "SAVE");
+    TextTable table = new TextTable("ID", "TYPE", "NAME", "VM", "SAVE");
     // The sets say more than their files.
     left.stream()
         .filter(one -> !one.getAsset().getType().name().endsWith("_FILE"))

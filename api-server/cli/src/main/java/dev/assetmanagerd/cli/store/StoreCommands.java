@@ -6,7 +6,7 @@ import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.ListAssetsResponse;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
@@ -49,7 +49,7 @@ public final class StoreCommands {
                     status.getTarget(),
                     status.getBlobsCopied(),
                     status.getBlobsLeft(),
-                    Table.size(status.getBytesLeft())));
+                    TextTable.size(status.getBytesLeft())));
     for (String location : status.getDamagedList()) {
       lines.add(
           "missing or damaged: "
@@ -71,7 +71,7 @@ public final class StoreCommands {
     } else if (status.getMoveId().isEmpty() && !status.getNextStore().isEmpty()) {
       lines.add("next: `store move` goes to " + status.getNextStore());
     }
-    return lines.stream().map(Table::shown).collect(Collectors.joining("\n"));
+    return lines.stream().map(TextTable::shown).collect(Collectors.joining("\n"));
   }
 
   @Command(

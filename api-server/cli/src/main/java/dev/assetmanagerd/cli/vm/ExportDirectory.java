@@ -2,14 +2,14 @@ package dev.assetmanagerd.cli.vm;
 
 import com.google.common.base.Utf8;
 import com.google.protobuf.util.JsonFormat;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.cli.asset.UploadedFile;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.cli.asset.UploadSourceFile;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.set.ManifestFile;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SnapshotRequests;
-import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.vm.v1.ExportedSave;
@@ -68,10 +68,10 @@ record ExportDirectory(Path path) {
         throw ApiErrors.invalid("its content", "must be text in UTF-8");
       }
       ManifestFile.merge(json, vm);
-      VmRequests.checked(vm.getOptions());
-      if (vm.getSavesCount() == 0 || vm.getSavesCount() > SnapshotRequests.MAX_SAVES) {
+      VmRequestChecks.checked(vm.getOptions());
+      if (vm.getSavesCount() == 0 || vm.getSavesCount() > SnapshotRequestChecks.MAX_SAVES) {
         throw ApiErrors.invalid(
-            "saves", "must have 1 to " + SnapshotRequests.MAX_SAVES + " entries");
+            "saves", "must have 1 to " + SnapshotRequestChecks.MAX_SAVES + " entries");
       }
       for (int i = 0; i < vm.getSavesCount(); i++) {
         check("saves[" + i + "]", vm.getSaves(i));
@@ -104,7 +104,7 @@ record ExportDirectory(Path path) {
     for (var member : names.entrySet()) {
       Path blob = blob(member.getKey());
       boolean exists = Files.isRegularFile(blob);
-      if (!exists || !UploadedFile.sha256(blob).equals(member.getKey())) {
+      if (!exists || !UploadSourceFile.sha256(blob).equals(member.getKey())) {
         throw ApiErrors.dataLoss(
             "the exported file %s, which \"%s\" needs, is %s"
                 .formatted(blob, member.getValue(), exists ? "damaged" : "missing"));

@@ -6,8 +6,8 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.cli.asset.DiskOptions;
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.TypedCommand;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.EnteredCommandLine;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
@@ -137,12 +137,12 @@ final class ImageOptions {
 
   /** If the option names a single image and --kernel is missing, returns the error to print. */
   Optional<String> explainMissingKernel(
-      String option, TypedCommand typed, NodeClient client, PrintWriter err) {
+      String option, EnteredCommandLine typed, NodeClient client, PrintWriter err) {
     String reference = typed.option(option).orElse("");
     if (!kernel.isEmpty() || reference.isEmpty()) {
       return Optional.empty();
     }
-    Asset image = asset(client, option, AssetNames.resolve(reference, client, err));
+    Asset image = asset(client, option, AssetNameResolver.resolve(reference, client, err));
     if (!isImage(image)) {
       return Optional.empty();
     }
@@ -177,7 +177,7 @@ final class ImageOptions {
             .setType(type)
             .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
             .setPageSize(1);
-    return AssetNames.find(client, search).getAssetsList().stream()
+    return AssetNameResolver.find(client, search).getAssetsList().stream()
         .map(Asset::getId)
         .findFirst()
         .orElse(null);

@@ -2,7 +2,7 @@ package dev.assetmanagerd.cli.vm;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.recovery.v1.RecoverVmsRequest;
 import dev.assetmanagerd.recovery.v1.RecoverVmsResponse;
@@ -77,7 +77,7 @@ final class RecoverCommand extends RemoteCommand {
     RecoverVmsResponse.Builder all =
         next(client, request.clone().setRestart(true).build()).toBuilder();
     if (dryRun && !all.getReason().isEmpty()) {
-      err().println(Table.shown(all.getReason()));
+      err().println(TextTable.shown(all.getReason()));
     }
     if (all.getWaitingSeconds() > 0) {
       err()
@@ -107,13 +107,13 @@ final class RecoverCommand extends RemoteCommand {
     }
     List<RecoveredVm> vms =
         all.getVmsList().stream().sorted(Comparator.comparing(RecoveredVm::getName)).toList();
-    Table table = new Table("NAME", "RESULT", "HEAD", "OWNER");
+    TextTable table = new TextTable("NAME", "RESULT", "HEAD", "OWNER");
     vms.forEach(vm -> table.add(vm.getName(), vm.getResult(), vm.getHead(), vm.getOwner()));
     var unused = print(all.clearVms().addAllVms(vms).build(), table);
     out().flush();
     all.getWarningsList().stream()
         .distinct()
-        .forEach(warning -> err().println("warning: " + Table.shown(warning)));
+        .forEach(warning -> err().println("warning: " + TextTable.shown(warning)));
     return sumUp(vms);
   }
 

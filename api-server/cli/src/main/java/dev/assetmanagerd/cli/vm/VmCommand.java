@@ -1,6 +1,6 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cli.base.ChangeCommand;
+import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.vm.v1.VmResponse;
@@ -11,7 +11,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** A command that changes one VM, and prints it. */
-abstract class VmCommand extends ChangeCommand {
+abstract class VmCommand extends MutatingCommand {
   final <Q> int changeAndPrint(
       NodeClient client, MethodDescriptor<Q, VmResponse> method, Q request) {
     return printVm(changeOnce(client, NodeClient.unary(method, request)));
@@ -21,7 +21,7 @@ abstract class VmCommand extends ChangeCommand {
   protected Optional<String> explain(NodeClient client, CallFailedException failure) {
     // The exact command replaces the general instruction that an agent gives to all callers.
     String problem = String.valueOf(failure.getMessage()).replaceFirst("\\. (Run|Choose) .*", "");
-    return new VmAdvice(typed(), client, failure).find().map(advice -> problem + ". " + advice);
+    return new VmErrorHints(typed(), client, failure).find().map(advice -> problem + ". " + advice);
   }
 
   final int printVm(VmResponse response) {

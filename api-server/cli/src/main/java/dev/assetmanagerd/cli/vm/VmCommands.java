@@ -1,11 +1,11 @@
 package dev.assetmanagerd.cli.vm;
 
 import dev.assetmanagerd.cli.asset.DiskOptions;
-import dev.assetmanagerd.cli.base.AssetNames;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.cli.set.RequireOption;
+import dev.assetmanagerd.cli.set.HostRequirementOption;
 import dev.assetmanagerd.cli.set.SnapshotCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
@@ -33,10 +33,10 @@ import picocli.CommandLine.Parameters;
     description = "Creates VMs, places their files on a host, and saves them.",
     subcommands = {
       VmCreateCommand.class,
-      OwnerCommands.PrepareCommand.class,
-      OwnerCommands.SaveCommand.class,
-      OwnerCommands.WaitCommand.class,
-      OwnerCommands.ReleaseCommand.class,
+      VmOwnerCommands.PrepareCommand.class,
+      VmOwnerCommands.SaveCommand.class,
+      VmOwnerCommands.WaitCommand.class,
+      VmOwnerCommands.ReleaseCommand.class,
       SnapshotCommands.PendingCommand.class,
       SnapshotCommands.DiscardCommand.class,
       VmCommands.RestoreCommand.class,
@@ -62,7 +62,7 @@ public final class VmCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description = "A label. May be given several times.")
-    List<Values.Label> labels = new ArrayList<>();
+    List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Option(
         names = "--keep",
@@ -167,7 +167,7 @@ public final class VmCommands {
         description = "Enlarges a disk to this size. May be given several times.")
     private List<DiskOptions.Sized> grown = new ArrayList<>();
 
-    @Mixin private RequireOption requires = new RequireOption();
+    @Mixin private HostRequirementOption requires = new HostRequirementOption();
 
     @Option(names = "--discard-memory", description = "Makes a paused VM boot from its disks.")
     private boolean discardMemory;
@@ -178,7 +178,7 @@ public final class VmCommands {
     protected int run(NodeClient client) {
       var request =
           UpdateVmRequest.newBuilder()
-              .putAllLabels(Values.Label.map(options.labels))
+              .putAllLabels(OptionConverters.Label.map(options.labels))
               .addAllRemoveLabels(removedLabels)
               .putAllRequires(requires.all())
               .setDiscardMemory(discardMemory)
@@ -198,7 +198,8 @@ public final class VmCommands {
           var unused = get(client, name); // rejects a wrong name before a set is made
         }
         request.setImage(
-            imageOptions.setFor("--image", AssetNames.resolve(image, client, err()), client, true));
+            imageOptions.setFor(
+                "--image", AssetNameResolver.resolve(image, client, err()), client, true));
       }
       grown.forEach(disk -> request.putDiskBytes(disk.name(), disk.bytes()));
       require(request.getDiskBytesCount() == grown.size(), "--grow: a disk is given twice");
@@ -232,7 +233,7 @@ public final class VmCommands {
         names = "--label",
         paramLabel = "KEY=VALUE",
         description = "Only VMs with this label. May be given several times; all must match.")
-    private List<Values.Label> labels = new ArrayList<>();
+    private List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Option(names = "--deleted", description = "Lists the deleted and expired VMs instead.")
     private boolean deleted;
@@ -260,7 +261,7 @@ public final class VmCommands {
       var request =
           ListVmsRequest.newBuilder()
               .setSearch(search)
-              .putAllLabels(Values.Label.map(labels))
+              .putAllLabels(OptionConverters.Label.map(labels))
               .setDeleted(deleted)
               .setPending(pending)
               .setOwner(owner)

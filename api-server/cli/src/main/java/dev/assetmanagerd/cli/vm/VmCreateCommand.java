@@ -1,11 +1,11 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.Values;
-import dev.assetmanagerd.cli.set.RequireOption;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
+import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.set.HostRequirementOption;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.manifest.VmRequests;
+import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Status;
@@ -49,7 +49,7 @@ final class VmCreateCommand extends VmCommand {
 
   @Mixin private ImageOptions image = new ImageOptions();
   @Mixin private VmCommands.RecordOptions options = new VmCommands.RecordOptions();
-  @Mixin private RequireOption requires = new RequireOption();
+  @Mixin private HostRequirementOption requires = new HostRequirementOption();
 
   @Override
   protected int run(NodeClient client) {
@@ -61,17 +61,18 @@ final class VmCreateCommand extends VmCommand {
     var request =
         CreateVmRequest.newBuilder()
             .setName(name)
-            .setFrom(AssetNames.resolve(from, client, err()))
+            .setFrom(AssetNameResolver.resolve(from, client, err()))
             .setCheckpoint(checkpoint)
             .setDirectory(absolute(directory))
-            .putAllLabels(Values.Label.map(options.labels))
+            .putAllLabels(OptionConverters.Label.map(options.labels))
             .setTtlSeconds(seconds("--ttl", options.ttl))
             .putAllRequires(requires.all());
     Optional.ofNullable(options.keep).ifPresent(request::setKeep);
     Optional.ofNullable(options.host).ifPresent(request::setHost);
     Optional.ofNullable(options.monitor).ifPresent(request::setMonitor);
     if (image.areGiven()) {
-      var unused = VmRequests.options(request.build()); // rejects bad options before a set is made
+      var unused =
+          VmRequestChecks.options(request.build()); // rejects bad options before a set is made
       request.setFrom(image.setFor("--from", request.getFrom(), client, !exists(client, name)));
     }
     return changeAndPrint(client, VmServiceGrpc.getCreateVmMethod(), request.build());

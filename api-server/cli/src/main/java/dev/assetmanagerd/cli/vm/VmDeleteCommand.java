@@ -1,10 +1,10 @@
 package dev.assetmanagerd.cli.vm;
 
 import dev.assetmanagerd.cli.base.BulkCommand;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.vm.v1.GetErasureRequest;
@@ -44,7 +44,7 @@ final class VmDeleteCommand extends BulkCommand {
       paramLabel = "KEY=VALUE",
       description =
           "Instead of names, selects all VMs with this label. May be given several times; all must match. With --erase, it also selects deleted VMs.")
-  private List<Values.Label> labels = new ArrayList<>();
+  private List<OptionConverters.Label> labels = new ArrayList<>();
 
   @Mixin private Consent consent = new Consent();
 
@@ -93,7 +93,9 @@ final class VmDeleteCommand extends BulkCommand {
       warn(
           chosen.stream()
               .filter(
-                  vm -> VmText.busy(vm.getName(), vm.getOwner(), vm.getPendingList()).isPresent())
+                  vm ->
+                      VmLocationText.busy(vm.getName(), vm.getOwner(), vm.getPendingList())
+                          .isPresent())
               .map(vm -> vm.getName() + " will stay: it is not free")
               .toList());
     }
@@ -112,7 +114,7 @@ final class VmDeleteCommand extends BulkCommand {
   }
 
   private List<Vm> selected(NodeClient client) {
-    var request = ListVmsRequest.newBuilder().putAllLabels(Values.Label.map(labels));
+    var request = ListVmsRequest.newBuilder().putAllLabels(OptionConverters.Label.map(labels));
     require(request.getLabelsCount() == labels.size(), "--label: a key is given twice");
     Map<String, Vm> byName = new TreeMap<>();
     list(client, request.clone()).forEach(vm -> byName.put(vm.getName(), vm));

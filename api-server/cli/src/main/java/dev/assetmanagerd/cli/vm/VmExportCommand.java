@@ -5,14 +5,14 @@ import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.cli.asset.Download;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.Progress;
 import dev.assetmanagerd.cli.base.RemoteCommand;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
@@ -56,7 +56,7 @@ final class VmExportCommand extends RemoteCommand {
       description = "Exports the VM even if it is in use. Only uploaded saves are included.")
   private boolean force;
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -92,7 +92,7 @@ final class VmExportCommand extends RemoteCommand {
   }
 
   private static boolean isFree(Vm vm) {
-    return VmText.busy(vm.getName(), vm.getOwner(), vm.getPendingList()).isEmpty();
+    return VmLocationText.busy(vm.getName(), vm.getOwner(), vm.getPendingList()).isEmpty();
   }
 
   private void mayBeStale(String why) {
@@ -116,7 +116,8 @@ final class VmExportCommand extends RemoteCommand {
         warn(List.of(damage + ", which is left out"));
       }
     }
-    vm.getPendingList().forEach(save -> warn(List.of(VmText.pending(save) + ", and is left out")));
+    vm.getPendingList()
+        .forEach(save -> warn(List.of(VmLocationText.pending(save) + ", and is left out")));
     Vm now = VmCommands.get(client, name).getVm();
     if (isFree(vm) && !(isFree(now) && now.getHead().getId().equals(vm.getHead().getId()))) {
       mayBeStale("was used meanwhile");

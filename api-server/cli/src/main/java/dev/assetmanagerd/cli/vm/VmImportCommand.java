@@ -6,18 +6,18 @@ import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
-import dev.assetmanagerd.cli.base.AssetNames;
-import dev.assetmanagerd.cli.base.Progress;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.RemoteCommand;
-import dev.assetmanagerd.cli.base.Table;
+import dev.assetmanagerd.cli.base.TextTable;
+import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusRequest;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.packing.SetUpload;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -86,7 +86,7 @@ final class VmImportCommand extends RemoteCommand {
       description = "The name of the VM in this cluster. Default: the name that it had.")
   private String name = "";
 
-  @Mixin private Progress.Options progress = new Progress.Options();
+  @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
   @Override
   public Duration defaultTimeout() {
@@ -98,22 +98,22 @@ final class VmImportCommand extends RemoteCommand {
     if (Files.isRegularFile(path) && !path.endsWith("vm.json")) {
       throw CallFailedException.invalid(
           "DIR",
-          Table.shown(path.toString()),
+          TextTable.shown(path.toString()),
           "is a file, but this command takes a directory from \"vm export\". To import a disk or container image, run: "
               + typed().another("asset", "import", path.toString()));
     }
     ExportDirectory directory = new ExportDirectory(path);
     ExportedVm vm = directory.read();
-    name = Fields.id("name", name.isEmpty() ? vm.getName() : name);
+    name = FieldChecks.id("name", name.isEmpty() ? vm.getName() : name);
     options = vm.getOptions();
     requireAllowed(client);
     directory.verify(vm);
     boolean flatten = mustFlatten(client, vm);
-    try (FlatPacks packs = new FlatPacks(directory)) {
+    try (LayerFlattener packs = new LayerFlattener(directory)) {
       for (ExportedSave save : Lists.reverse(vm.getSavesList())) {
         upload(
             client,
-            flatten && FlatPacks.hasLayers(save.getManifest()) ? packs.flatten(save) : save,
+            flatten && LayerFlattener.hasLayers(save.getManifest()) ? packs.flatten(save) : save,
             packs);
         delete(client, carriers);
       }
@@ -155,7 +155,7 @@ final class VmImportCommand extends RemoteCommand {
   }
 
   private boolean mustFlatten(NodeClient client, ExportedVm vm) {
-    if (vm.getSavesList().stream().noneMatch(save -> FlatPacks.hasLayers(save.getManifest()))
+    if (vm.getSavesList().stream().noneMatch(save -> LayerFlattener.hasLayers(save.getManifest()))
         || client
             .read(
                 ClusterServiceGrpc.getGetClusterStatusMethod(),
@@ -193,7 +193,7 @@ final class VmImportCommand extends RemoteCommand {
     }
   }
 
-  private void upload(NodeClient client, ExportedSave save, FlatPacks packs) {
+  private void upload(NodeClient client, ExportedSave save, LayerFlattener packs) {
     Manifest manifest =
         Manifests.map(
             save.getManifest(),
@@ -240,11 +240,13 @@ final class VmImportCommand extends RemoteCommand {
     return member.secret()
         ? Optional.empty()
         : Stream.of(AssetType.ASSET_TYPE_UNSPECIFIED, AssetType.ASSET_TYPE_SET_FILE)
-            .flatMap(type -> AssetNames.find(client, search.setType(type)).getAssetsList().stream())
+            .flatMap(
+                type ->
+                    AssetNameResolver.find(client, search.setType(type)).getAssetsList().stream())
             .filter(
                 asset ->
                     asset.getChecksum().equals(member.checksum())
-                        && !SetContent.isSet(asset)
+                        && !SetWithManifest.isSet(asset)
                         && asset.getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE)
             .map(Asset::getId)
             .findFirst();
@@ -283,7 +285,7 @@ final class VmImportCommand extends RemoteCommand {
         secret ? SetServiceGrpc.getUploadSnapshotMethod() : SetServiceGrpc.getUploadSetMethod();
     CreateSetRequest request = set.putAllLabels(secret ? options.getLabelsMap() : Map.of()).build();
     SetFile first = request.getManifest().getVariants(0).getFiles(0);
-    try (Progress shown =
+    try (TransferProgress shown =
         progress.start(
             files.isEmpty() ? name : first.getName(),
             files.isEmpty() ? 0 : first.getSizeBytes(),

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cli.base.Table;
-import dev.assetmanagerd.model.VmText;
+import dev.assetmanagerd.cli.base.TextTable;
+import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.Save;
 import dev.assetmanagerd.vm.v1.Vm;
@@ -14,9 +14,9 @@ import java.util.List;
 final class VmTables {
   private VmTables() {}
 
-  static Table of(List<Vm> vms) {
-    Table table =
-        new Table(
+  static TextTable of(List<Vm> vms) {
+    TextTable table =
+        new TextTable(
                 "NAME",
                 "STATE",
                 "OWNER",
@@ -27,7 +27,7 @@ final class VmTables {
                 "DIRECTORY",
                 "LABELS")
             .wideOnly("DIRECTORY", "LABELS")
-            .cut("OWNER");
+            .truncate("OWNER");
     for (Vm vm : vms) {
       long saved = vm.getHead().getCreatedAt();
       long lost = vm.getPendingList().stream().filter(PendingSave::getLost).count();
@@ -36,15 +36,15 @@ final class VmTables {
           vm.getState() + (vm.getHead().getDamaged() ? ", damaged" : ""),
           vm.getOwner().getHost(),
           vm.hasHead() && !vm.getHead().getInitial()
-              ? new Table.Worded(Table.age(saved), Table.time(saved))
+              ? new TextTable.Worded(TextTable.age(saved), TextTable.time(saved))
               : "",
-          new Table.Worded(
+          new TextTable.Worded(
               vm.getPendingCount() + (lost > 0 ? " (" + lost + " lost)" : ""),
               String.valueOf(vm.getPendingCount())),
           expiry(vm),
           size(vm.getStoredBytes()),
           vm.getOwner().getDirectory(),
-          Table.labels(vm.getOptions().getLabelsMap()));
+          TextTable.labels(vm.getOptions().getLabelsMap()));
     }
     return table;
   }
@@ -53,56 +53,57 @@ final class VmTables {
     long left = vm.getExpiresAt() - Clock.systemUTC().instant().getEpochSecond();
     return vm.getExpiresAt() == 0 || vm.getState().equals("deleted")
         ? ""
-        : new Table.Worded(
-            "in " + Table.span(Duration.ofSeconds(left)), Table.time(vm.getExpiresAt()));
+        : new TextTable.Worded(
+            "in " + TextTable.span(Duration.ofSeconds(left)), TextTable.time(vm.getExpiresAt()));
   }
 
-  private static Table.Worded size(long bytes) {
-    return new Table.Worded(Table.size(bytes), String.valueOf(bytes));
+  private static TextTable.Worded size(long bytes) {
+    return new TextTable.Worded(TextTable.size(bytes), String.valueOf(bytes));
   }
 
-  static Table details(Vm vm) {
+  static TextTable details(Vm vm) {
     VmOptions options = vm.getOptions();
-    Table table = new Table("FIELD", "VALUE");
+    TextTable table = new TextTable("FIELD", "VALUE");
     table.add("name", vm.getName());
     table.add("uid", vm.getUid());
     table.add("state", vm.getState());
-    table.add("owner", vm.hasOwner() ? VmText.owner(vm.getOwner()) : "");
+    table.add("owner", vm.hasOwner() ? VmLocationText.owner(vm.getOwner()) : "");
     if (!vm.getOwnershipToken().isEmpty()) {
       table.add("token", vm.getOwnershipToken());
     }
     table.add("host", vm.getHost());
-    table.add("created", Table.time(vm.getCreatedAt()));
+    table.add("created", TextTable.time(vm.getCreatedAt()));
     table.add("origin", vm.getOrigin());
     table.add("image", vm.getHead().getImage());
-    table.add("shared", Table.labels(vm.getSharedFilesMap()));
-    table.add("labels", Table.labels(options.getLabelsMap()));
+    table.add("shared", TextTable.labels(vm.getSharedFilesMap()));
+    table.add("labels", TextTable.labels(options.getLabelsMap()));
     table.add("keep", options.getKeep());
     table.add(
         "ttl",
         options.getTtlSeconds() == 0
             ? ""
-            : Table.span(Duration.ofSeconds(options.getTtlSeconds())));
+            : TextTable.span(Duration.ofSeconds(options.getTtlSeconds())));
     table.add("expires", expiry(vm));
     table.add("monitor", options.getMonitor());
-    table.add("requires", Table.labels(options.getRequiresMap()));
+    table.add("requires", TextTable.labels(options.getRequiresMap()));
     table.add("stored", size(vm.getStoredBytes()));
     for (PendingSave save : vm.getPendingList()) {
       table.add(
           save.getLost() ? "lost" : "pending",
-          VmText.pending(save) + (save.getProblem().isEmpty() ? "" : ": " + save.getProblem()));
+          VmLocationText.pending(save)
+              + (save.getProblem().isEmpty() ? "" : ": " + save.getProblem()));
     }
     return table;
   }
 
   /** Ids stay whole, because they stand in the place of a checkpoint's text. */
-  static Table saves(Vm vm) {
-    Table table =
-        new Table("SAVE", "AGE", "ACTION", "FULL", "STORED", "CHECKPOINT").wideOnly("FULL");
+  static TextTable saves(Vm vm) {
+    TextTable table =
+        new TextTable("SAVE", "AGE", "ACTION", "FULL", "STORED", "CHECKPOINT").wideOnly("FULL");
     for (Save save : vm.getSavesList()) {
       table.add(
           save.getId(),
-          Table.age(save.getCreatedAt()),
+          TextTable.age(save.getCreatedAt()),
           save.getDamaged() ? "damaged" : save.getResume() ? "resume" : "boot",
           size(save.getFullBytes()),
           size(save.getStoredBytes()),

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cli.vm;
 
-import dev.assetmanagerd.cli.asset.ChangesCommand;
-import dev.assetmanagerd.cli.base.Values;
+import dev.assetmanagerd.cli.asset.AbstractWatchCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import java.util.ArrayList;
@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
       "Prints a line whenever a VM is created, claimed, saved, released, restored, updated or deleted, or expires.",
       "Runs until it is interrupted or --timeout has passed. If a node fails, it continues at the next endpoint without a gap."
     })
-final class VmWatchCommand extends ChangesCommand {
+final class VmWatchCommand extends AbstractWatchCommand {
   @Parameters(paramLabel = "VM", description = "Shows only these VMs, which need not exist yet.")
   private List<String> names = new ArrayList<>();
 
@@ -25,7 +25,7 @@ final class VmWatchCommand extends ChangesCommand {
       names = "--label",
       paramLabel = "KEY=VALUE",
       description = "Shows only VMs with this label. May be given several times.")
-  private List<Values.Label> labels = new ArrayList<>();
+  private List<OptionConverters.Label> labels = new ArrayList<>();
 
   @Option(
       names = "--host",
@@ -38,7 +38,7 @@ final class VmWatchCommand extends ChangesCommand {
     return WatchAssetsRequest.newBuilder()
         .addKinds(Change.Kind.KIND_VM)
         .addAllVmNames(names)
-        .putAllLabelSelector(Values.Label.map(labels))
+        .putAllLabelSelector(OptionConverters.Label.map(labels))
         .setVmHost(host);
   }
 }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.importer.olddaemon;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.importer.olddaemon.OldRows.Kind;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseRowSink.Kind;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import dev.assetmanagerd.importer.v1.OldAsset;
 import java.sql.Connection;
@@ -26,41 +26,45 @@ final class AssetReader {
       "SELECT "
           + String.join(
               ", ",
-              Columns.text("id"),
-              Columns.text("name"),
-              Columns.integer("type"),
-              Columns.integer("status"),
-              Columns.integer("backend"),
-              Columns.text("location"),
-              Columns.integer("size_bytes"),
-              Columns.text("checksum"),
-              Columns.text("created_by"),
-              Columns.integer("created_at"),
-              Columns.integer("last_accessed_at"),
-              Columns.integer("reference_count"),
-              Columns.text("build_id"),
-              Columns.text("source_image"))
+              ColumnReader.text("id"),
+              ColumnReader.text("name"),
+              ColumnReader.integer("type"),
+              ColumnReader.integer("status"),
+              ColumnReader.integer("backend"),
+              ColumnReader.text("location"),
+              ColumnReader.integer("size_bytes"),
+              ColumnReader.text("checksum"),
+              ColumnReader.text("created_by"),
+              ColumnReader.integer("created_at"),
+              ColumnReader.integer("last_accessed_at"),
+              ColumnReader.integer("reference_count"),
+              ColumnReader.text("build_id"),
+              ColumnReader.text("source_image"))
           + " FROM main.assets WHERE typeof(id) = 'text' ORDER BY id COLLATE BINARY";
   private static final String LABELS =
       "SELECT "
-          + String.join(", ", Columns.text("asset_id"), Columns.text("key"), Columns.text("value"))
+          + String.join(
+              ", ",
+              ColumnReader.text("asset_id"),
+              ColumnReader.text("key"),
+              ColumnReader.text("value"))
           + " FROM main.asset_labels WHERE typeof(asset_id) = 'text'"
           + " ORDER BY asset_id COLLATE BINARY, key COLLATE BINARY";
   private static final String LEASES =
       "SELECT "
-          + Columns.text("asset_id")
+          + ColumnReader.text("asset_id")
           + ", count(*) FROM main.asset_leases WHERE typeof(asset_id) = 'text'"
           + " AND (expires_at IS NULL OR expires_at > ?)"
           + " GROUP BY asset_id COLLATE BINARY ORDER BY asset_id COLLATE BINARY";
 
   private final Connection connection;
   private final long nowSeconds;
-  private final OldRows rows;
+  private final OldDatabaseRowSink rows;
 
   /**
    * @param nowSeconds wall time, Unix seconds
    */
-  AssetReader(Connection connection, long nowSeconds, OldRows rows) {
+  AssetReader(Connection connection, long nowSeconds, OldDatabaseRowSink rows) {
     this.connection = connection;
     this.nowSeconds = nowSeconds;
     this.rows = rows;
@@ -78,10 +82,11 @@ final class AssetReader {
         Cursor leases = new Cursor(leaseRows);
         byte[] before = null;
         while (assets.next()) {
-          byte[] id = Columns.key(assets, 1);
+          byte[] id = ColumnReader.key(assets, 1);
           dangling(labels, id);
           if (before != null && Arrays.equals(before, id)) {
-            rows.broken(Kind.ASSET, Columns.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
+            rows.broken(
+                Kind.ASSET, ColumnReader.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
           } else {
             one(assets, id, labels, leaseCount(leases, id));
           }
@@ -103,7 +108,7 @@ final class AssetReader {
     }
 
     void next() throws SQLException {
-      key = row.next() ? Columns.key(row, 1) : null;
+      key = row.next() ? ColumnReader.key(row, 1) : null;
     }
 
     /** Whether the current row is before an id. Null stands for the end. */
@@ -121,7 +126,7 @@ final class AssetReader {
     while (labels.isBefore(id)) {
       rows.broken(
           Kind.LABEL,
-          Columns.shown(Columns.key(labels.row, 1)),
+          ColumnReader.shown(ColumnReader.key(labels.row, 1)),
           Reason.REASON_ASSET_NOT_FOUND,
           "asset_id: no asset has this id");
       labels.next();
@@ -152,26 +157,26 @@ final class AssetReader {
     if (broken.isEmpty()) {
       rows.asset(old.build(), liveLeases);
     } else {
-      rows.broken(Kind.ASSET, Columns.shown(id), Reason.REASON_MALFORMED, broken);
+      rows.broken(Kind.ASSET, ColumnReader.shown(id), Reason.REASON_MALFORMED, broken);
     }
   }
 
   private static Asset.Builder asset(ResultSet row) throws SQLException, BrokenRowException {
     return Asset.newBuilder()
-        .setId(Columns.text(row, 1, "id"))
-        .setName(Columns.text(row, 2, "name"))
-        .setTypeValue(Columns.number(row, 3, "type"))
-        .setStatusValue(Columns.number(row, 4, "status"))
-        .setBackendValue(Columns.number(row, 5, "backend"))
-        .setLocation(Columns.text(row, 6, "location"))
-        .setSizeBytes(Columns.integer(row, 7, "size_bytes"))
-        .setChecksum(Columns.text(row, 8, "checksum"))
-        .setCreatedBy(Columns.text(row, 9, "created_by"))
-        .setCreatedAt(Columns.integer(row, 10, "created_at"))
-        .setLastAccessedAt(Columns.integer(row, 11, "last_accessed_at"))
-        .setReferenceCount(Columns.number(row, 12, "reference_count"))
-        .setBuildId(Columns.text(row, 13, "build_id"))
-        .setSourceImage(Columns.text(row, 14, "source_image"));
+        .setId(ColumnReader.text(row, 1, "id"))
+        .setName(ColumnReader.text(row, 2, "name"))
+        .setTypeValue(ColumnReader.number(row, 3, "type"))
+        .setStatusValue(ColumnReader.number(row, 4, "status"))
+        .setBackendValue(ColumnReader.number(row, 5, "backend"))
+        .setLocation(ColumnReader.text(row, 6, "location"))
+        .setSizeBytes(ColumnReader.integer(row, 7, "size_bytes"))
+        .setChecksum(ColumnReader.text(row, 8, "checksum"))
+        .setCreatedBy(ColumnReader.text(row, 9, "created_by"))
+        .setCreatedAt(ColumnReader.integer(row, 10, "created_at"))
+        .setLastAccessedAt(ColumnReader.integer(row, 11, "last_accessed_at"))
+        .setReferenceCount(ColumnReader.number(row, 12, "reference_count"))
+        .setBuildId(ColumnReader.text(row, 13, "build_id"))
+        .setSourceImage(ColumnReader.text(row, 14, "source_image"));
   }
 
   /** Adds the labels of an asset. Returns the first error; empty if there is none. */
@@ -183,8 +188,8 @@ final class AssetReader {
       count++;
       if (broken.isEmpty() && count <= MAX_LABELS && bytes <= MAX_LABEL_BYTES) {
         try {
-          String key = Columns.text(labels.row, 2, "labels (key)");
-          String value = Columns.text(labels.row, 3, "labels[\"" + key + "\"]");
+          String key = ColumnReader.text(labels.row, 2, "labels (key)");
+          String value = ColumnReader.text(labels.row, 3, "labels[\"" + key + "\"]");
           bytes += key.length() + value.length();
           if (asset.containsLabels(key)) {
             broken = "labels[\"" + key + "\"]: occurs twice";

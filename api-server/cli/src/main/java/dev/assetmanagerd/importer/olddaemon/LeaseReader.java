@@ -1,6 +1,6 @@
 package dev.assetmanagerd.importer.olddaemon;
 
-import dev.assetmanagerd.importer.olddaemon.OldRows.Kind;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseRowSink.Kind;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import dev.assetmanagerd.importer.v1.OldLease;
 import java.sql.Connection;
@@ -15,18 +15,18 @@ final class LeaseReader {
       "SELECT "
           + String.join(
               ", ",
-              Columns.text("id"),
-              Columns.text("asset_id"),
-              Columns.text("acquired_by"),
-              Columns.integer("acquired_at"),
-              Columns.integer("expires_at"))
+              ColumnReader.text("id"),
+              ColumnReader.text("asset_id"),
+              ColumnReader.text("acquired_by"),
+              ColumnReader.integer("acquired_at"),
+              ColumnReader.integer("expires_at"))
           + ", EXISTS (SELECT 1 FROM temp.planned AS p WHERE p.id = l.asset_id)"
           + " FROM main.asset_leases AS l WHERE typeof(id) = 'text' ORDER BY id COLLATE BINARY";
 
   private final Connection connection;
-  private final OldRows rows;
+  private final OldDatabaseRowSink rows;
 
-  LeaseReader(Connection connection, OldRows rows) {
+  LeaseReader(Connection connection, OldDatabaseRowSink rows) {
     this.connection = connection;
     this.rows = rows;
   }
@@ -36,9 +36,10 @@ final class LeaseReader {
         ResultSet leases = query.executeQuery()) {
       byte[] before = null;
       while (leases.next()) {
-        byte[] id = Columns.key(leases, 1);
+        byte[] id = ColumnReader.key(leases, 1);
         if (before != null && Arrays.equals(before, id)) {
-          rows.broken(Kind.LEASE, Columns.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
+          rows.broken(
+              Kind.LEASE, ColumnReader.shown(id), Reason.REASON_DUPLICATE, "id: occurs twice");
         } else {
           one(leases, id);
         }
@@ -51,17 +52,20 @@ final class LeaseReader {
     OldLease.Builder lease = OldLease.newBuilder();
     try {
       lease
-          .setId(Columns.text(row, 1, "id"))
-          .setAssetId(Columns.text(row, 2, "asset_id"))
-          .setAcquiredBy(Columns.text(row, 3, "acquired_by"))
-          .setAcquiredAt(Columns.integer(row, 4, "acquired_at"))
+          .setId(ColumnReader.text(row, 1, "id"))
+          .setAssetId(ColumnReader.text(row, 2, "asset_id"))
+          .setAcquiredBy(ColumnReader.text(row, 3, "acquired_by"))
+          .setAcquiredAt(ColumnReader.integer(row, 4, "acquired_at"))
           .setAssetPlanned(row.getBoolean(6));
-      if (!Columns.isNull(row, 5)) {
-        lease.setExpiresAt(Columns.integer(row, 5, "expires_at"));
+      if (!ColumnReader.isNull(row, 5)) {
+        lease.setExpiresAt(ColumnReader.integer(row, 5, "expires_at"));
       }
     } catch (BrokenRowException e) {
       rows.broken(
-          Kind.LEASE, Columns.shown(id), Reason.REASON_MALFORMED, String.valueOf(e.getMessage()));
+          Kind.LEASE,
+          ColumnReader.shown(id),
+          Reason.REASON_MALFORMED,
+          String.valueOf(e.getMessage()));
       return;
     }
     rows.lease(lease.build());

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.importer.olddaemon;
 
-import dev.assetmanagerd.importer.olddaemon.OldRows.Kind;
+import dev.assetmanagerd.importer.olddaemon.OldDatabaseRowSink.Kind;
 import dev.assetmanagerd.importer.v1.ImportResult.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -49,12 +49,13 @@ public final class OldDatabase implements AutoCloseable {
               "asset_leases",
               List.of("id", "asset_id", "acquired_by", "acquired_at", "expires_at")));
 
-  private final SourceFiles files;
+  private final OldDatabaseFiles files;
   private final Path file;
   private final Connection connection;
   private final PreparedStatement plan;
 
-  private OldDatabase(SourceFiles files, Path file, Connection connection) throws SQLException {
+  private OldDatabase(OldDatabaseFiles files, Path file, Connection connection)
+      throws SQLException {
     this.files = files;
     this.file = file;
     this.connection = connection;
@@ -68,7 +69,7 @@ public final class OldDatabase implements AutoCloseable {
    * @throws OldDatabaseException if a check fails; names what is missing
    */
   public static OldDatabase open(Path file) throws OldDatabaseException, IOException {
-    SourceFiles files = SourceFiles.of(file);
+    OldDatabaseFiles files = OldDatabaseFiles.of(file);
     Connection connection = null;
     try {
       connection = connect(files);
@@ -90,7 +91,7 @@ public final class OldDatabase implements AutoCloseable {
     }
   }
 
-  private static Connection connect(SourceFiles files) throws SQLException {
+  private static Connection connect(OldDatabaseFiles files) throws SQLException {
     SQLiteConfig config = new SQLiteConfig();
     config.resetOpenMode(SQLiteOpenMode.CREATE);
     if (files.isCopy()) {
@@ -168,7 +169,7 @@ public final class OldDatabase implements AutoCloseable {
    *
    * @param nowSeconds wall time in Unix seconds; leases that have expired by then do not count
    */
-  public void readAssets(long nowSeconds, OldRows rows) throws OldDatabaseException {
+  public void readAssets(long nowSeconds, OldDatabaseRowSink rows) throws OldDatabaseException {
     try {
       withoutId("assets", "id", Kind.ASSET, rows);
       withoutId("asset_labels", "asset_id", Kind.LABEL, rows);
@@ -179,7 +180,7 @@ public final class OldDatabase implements AutoCloseable {
   }
 
   /** Passes all leases to {@code rows}. */
-  public void readLeases(OldRows rows) throws OldDatabaseException {
+  public void readLeases(OldDatabaseRowSink rows) throws OldDatabaseException {
     try {
       withoutId("asset_leases", "id", Kind.LEASE, rows);
       new LeaseReader(connection, rows).read();
@@ -188,7 +189,7 @@ public final class OldDatabase implements AutoCloseable {
     }
   }
 
-  private void withoutId(String table, String column, Kind kind, OldRows rows)
+  private void withoutId(String table, String column, Kind kind, OldDatabaseRowSink rows)
       throws SQLException, OldDatabaseException {
     String query = "SELECT typeof(%1$s) FROM main.%2$s WHERE typeof(%1$s) <> 'text'";
     try (Statement statement = connection.createStatement();
@@ -233,7 +234,7 @@ public final class OldDatabase implements AutoCloseable {
     return new OldDatabaseException(file + " cannot be read: " + cause.getMessage(), cause);
   }
 
-  private static void closeQuietly(@Nullable Connection connection, SourceFiles files)
+  private static void closeQuietly(@Nullable Connection connection, OldDatabaseFiles files)
       throws IOException {
     try (files) {
       if (connection != null) {

@@ -4,15 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.backup.v1.Backup;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
-import dev.assetmanagerd.cli.base.Finding;
-import dev.assetmanagerd.cli.base.Finding.Result;
-import dev.assetmanagerd.cli.base.Findings;
+import dev.assetmanagerd.cli.base.CheckResults;
 import dev.assetmanagerd.cli.cluster.ClusterView.Answer;
 import dev.assetmanagerd.cli.cluster.UpgradeRules.Question;
 import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
 import dev.assetmanagerd.node.v1.NodeStatus;
+import dev.assetmanagerd.text.CheckResult;
+import dev.assetmanagerd.text.CheckResult.Result;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
@@ -74,14 +74,14 @@ class UpgradeRulesTest {
     cluster(Arrays.stream(versions).map(UpgradeRulesTest::well).toArray(NodeStatus.Builder[]::new));
   }
 
-  private Findings ask(Question question) {
+  private CheckResults ask(Question question) {
     return UpgradeRules.apply(
         question,
         new ClusterView(Answer.of(members.build()), status.build(), Answer.of(backups.build())),
         NOW);
   }
 
-  private static Finding found(Findings findings, String name) {
+  private static CheckResult found(CheckResults findings, String name) {
     return findings.all().stream()
         .filter(finding -> finding.name().equals(name))
         .findFirst()
@@ -89,11 +89,11 @@ class UpgradeRulesTest {
   }
 
   private void assertOnlyProblem(Question question, String name, String... words) {
-    Findings findings = ask(question);
+    CheckResults findings = ask(question);
     assertThat(findings.good()).isFalse();
     assertThat(findings.all())
         .filteredOn(finding -> finding.result() == Result.problem)
-        .extracting(Finding::name)
+        .extracting(CheckResult::name)
         .containsExactly(name);
     assertThat(found(findings, name).found()).contains(words);
     assertThat(found(findings, name).advice()).isNotEmpty();
@@ -103,10 +103,12 @@ class UpgradeRulesTest {
   void healthyClusterMayBeUpgradedWithItsLeaderLast() {
     clusterOf("0.1.0", "0.1.0", "0.1.0");
 
-    assertThat(ask(BEGIN).all()).extracting(Finding::result).containsOnly(Result.ok);
+    assertThat(ask(BEGIN).all()).extracting(CheckResult::result).containsOnly(Result.ok);
     assertThat(found(ask(BEGIN), "leader").found()).isEqualTo("n1 leads; it goes last");
-    assertThat(ask(question("n2", null)).all()).extracting(Finding::result).containsOnly(Result.ok);
-    Findings leader = ask(question("n1", null));
+    assertThat(ask(question("n2", null)).all())
+        .extracting(CheckResult::result)
+        .containsOnly(Result.ok);
+    CheckResults leader = ask(question("n1", null));
     assertThat(leader.good()).isTrue();
     assertThat(found(leader, "leader").result()).isEqualTo(Result.warning);
   }
@@ -125,7 +127,7 @@ class UpgradeRulesTest {
   void inAClusterOfFiveANodeMayBeStoppedWhileAnotherIsDown() {
     cluster(well("0.1.0"), well("0.1.0"), silent(), well("0.1.0"), well("0.1.0"));
 
-    Findings findings = ask(question("n2", null));
+    CheckResults findings = ask(question("n2", null));
     assertThat(findings.good()).isTrue();
     assertThat(found(findings, "members").result()).isEqualTo(Result.warning);
   }
@@ -157,7 +159,7 @@ class UpgradeRulesTest {
   @Test
   void upgradeDoesNotBeginWithoutALeaderOrWhileMembersChange() {
     clusterOf("0.1.0", "0.1.0", "0.1.0");
-    Findings leaderless =
+    CheckResults leaderless =
         UpgradeRules.apply(
             question("n2", null),
             new ClusterView(Answer.none("no leader"), status.build(), Answer.none("no leader")),
@@ -192,7 +194,7 @@ class UpgradeRulesTest {
       String one, String other, String to, Result versions, Result step) {
     clusterOf(one, one, other);
 
-    Findings findings = ask(question(null, to));
+    CheckResults findings = ask(question(null, to));
     assertThat(found(findings, "versions").result()).isEqualTo(versions);
     assertThat(found(findings, "step").result()).isEqualTo(step);
   }
@@ -234,7 +236,7 @@ class UpgradeRulesTest {
     backups.clear().mergeFrom(backedUp(Duration.ofHours(26)).setHasPlace(false).build());
 
     assertThat(ask(BEGIN).good()).isTrue();
-    Finding backup = found(ask(BEGIN), "backup");
+    CheckResult backup = found(ask(BEGIN), "backup");
     assertThat(backup.result()).isEqualTo(Result.warning);
     assertThat(backup.found())
         .contains("26 h 0 min old", "no location is configured", "default backups do not count");

@@ -3,18 +3,18 @@ package dev.assetmanagerd.host.blob;
 import static dev.assetmanagerd.storage.file.SparseFiles.BLOCK_BYTES;
 
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.PacedStream;
+import dev.assetmanagerd.call.FlowControlledStream;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
-import dev.assetmanagerd.packing.Packer;
+import dev.assetmanagerd.packing.ChunkPacker;
 import dev.assetmanagerd.packing.v1.PackedChunk;
 import dev.assetmanagerd.packing.v1.Packing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CachedBlob;
 import dev.assetmanagerd.storage.file.ByteSink;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.Status;
@@ -141,7 +141,7 @@ public final class CachedBlobStreams {
       return;
     }
     CachedBlob opened = blob.get();
-    PacedStream<ReadCachedBlobChunk> stream = new PacedStream<>(response, idle);
+    FlowControlledStream<ReadCachedBlobChunk> stream = new FlowControlledStream<>(response, idle);
     threads.execute(
         () -> stream.run(paced -> send(opened, request, paced), streams::decrementAndGet));
   }
@@ -169,23 +169,25 @@ public final class CachedBlobStreams {
   }
 
   private static void send(
-      CachedBlob blob, ReadCachedBlobRequest request, PacedStream<ReadCachedBlobChunk> stream) {
+      CachedBlob blob,
+      ReadCachedBlobRequest request,
+      FlowControlledStream<ReadCachedBlobChunk> stream) {
     boolean isIndex = request.getIndex();
     BitSet wanted = BitSet.valueOf(request.getWantedBlocks().asReadOnlyByteBuffer());
     long first = request.getOffset() / BLOCK_BYTES;
     try (blob) {
-      Packer packer =
-          new Packer(
+      ChunkPacker packer =
+          new ChunkPacker(
               blob.channel(),
               isIndex ? Packing.PACKING_UNSPECIFIED : request.getAccept(),
               request.getOffset(),
               isIndex ? Long.MAX_VALUE : request.getLength(),
-              Packer.CHUNK_BYTES,
+              ChunkPacker.CHUNK_BYTES,
               (position, block) ->
                   wanted.isEmpty() || wanted.get((int) (position / BLOCK_BYTES - first))
-                      ? Packer.Sources.DATA
-                      : Packer.Sources.ZEROS,
-              new ByteCounts());
+                      ? ChunkPacker.Sources.DATA
+                      : ChunkPacker.Sources.ZEROS,
+              new TransferByteCounts());
       PackedChunk chunk;
       while ((chunk = packer.next(ByteSink.NONE)) != null) {
         ReadCachedBlobChunk.Builder message = ReadCachedBlobChunk.newBuilder();

@@ -3,9 +3,9 @@ package dev.assetmanagerd.host.blob;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
-import dev.assetmanagerd.packing.Packer;
-import dev.assetmanagerd.packing.Unpacker;
-import dev.assetmanagerd.storage.cache.BlobPart;
+import dev.assetmanagerd.packing.ChunkPacker;
+import dev.assetmanagerd.packing.ChunkUnpacker;
+import dev.assetmanagerd.storage.cache.BlobRangeRequest;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import io.grpc.ClientCall;
@@ -41,10 +41,10 @@ public final class PeerBlobStream implements SparseChannel {
   /** Bounded by the number of requested messages, plus one for the end. */
   private final BlockingQueue<Event> events = new LinkedBlockingQueue<>();
 
-  private BlobPart part = BlobPart.whole(0, 0);
+  private BlobRangeRequest part = BlobRangeRequest.whole(0, 0);
   private boolean isIndex;
   private long leftBytes;
-  private Unpacker chunk = new Unpacker(ByteString.EMPTY);
+  private ChunkUnpacker chunk = new ChunkUnpacker(ByteString.EMPTY);
 
   private boolean ended;
   private volatile boolean closed;
@@ -92,7 +92,7 @@ public final class PeerBlobStream implements SparseChannel {
    * @throws ClosedByInterruptException if the waiting thread is interrupted
    */
   public void begin(
-      ReadCachedBlobRequest.Builder request, @Nullable BlobPart wanted, Duration timeout)
+      ReadCachedBlobRequest.Builder request, @Nullable BlobRangeRequest wanted, Duration timeout)
       throws IOException {
     if (wanted == null) {
       isIndex = true;
@@ -100,7 +100,7 @@ public final class PeerBlobStream implements SparseChannel {
     } else {
       part = wanted;
       leftBytes = Math.min(wanted.length(), LENGTH_MAX);
-      request.setOffset(wanted.offset()).setLength(leftBytes).setAccept(Packer.accepted());
+      request.setOffset(wanted.offset()).setLength(leftBytes).setAccept(ChunkPacker.accepted());
       if (wanted.wanted() != null) {
         request.setWantedBlocks(ByteString.copyFrom(wanted.wanted().toByteArray()));
       }
@@ -174,14 +174,14 @@ public final class PeerBlobStream implements SparseChannel {
 
   private void take(ReadCachedBlobChunk message) throws IOException {
     if (isIndex) {
-      chunk = new Unpacker(message.getIndex());
+      chunk = new ChunkUnpacker(message.getIndex());
       ended = !chunk.hasNext();
       return;
     }
     chunk =
         message.hasPacked()
-            ? new Unpacker(message.getPacked(), null)
-            : new Unpacker(message.getBytes());
+            ? new ChunkUnpacker(message.getPacked(), null)
+            : new ChunkUnpacker(message.getBytes());
     if (!chunk.hasNext() || chunk.length() > leftBytes) {
       throw new IOException(
           "node %s sent a chunk of %d bytes when only %d bytes of the blob were left"

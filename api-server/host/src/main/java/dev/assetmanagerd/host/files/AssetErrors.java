@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;

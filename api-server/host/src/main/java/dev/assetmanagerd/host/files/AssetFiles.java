@@ -6,17 +6,17 @@ import com.google.common.collect.Multiset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
-import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.index.BlockIndex;
-import dev.assetmanagerd.storage.index.ByteCounts;
+import dev.assetmanagerd.storage.index.TransferByteCounts;
 import io.grpc.Context;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 public final class AssetFiles {
 
   private final Map<StorageBackend, BlobReader> readers;
-  private final LocalCopies copies;
+  private final RemoteAssetSources copies;
 
   /** The sources of an agent, which has no store. Null on a node. */
   private final @Nullable Function<Asset, List<BlobSource>> remote;
@@ -68,7 +68,7 @@ public final class AssetFiles {
    * @param configured the backend that assets in the configured store are recorded with
    * @param store the configured store
    */
-  public AssetFiles(StorageBackend configured, BlobReader store, LocalCopies copies) {
+  public AssetFiles(StorageBackend configured, BlobReader store, RemoteAssetSources copies) {
     this(configured, store, copies, asset -> List.of(), asset -> "", SignatureCheck.none());
   }
 
@@ -76,7 +76,7 @@ public final class AssetFiles {
   public AssetFiles(
       StorageBackend configured,
       BlobReader store,
-      LocalCopies copies,
+      RemoteAssetSources copies,
       Function<Asset, List<String>> versions,
       SparseDigests digests,
       SignatureCheck signatures) {
@@ -99,7 +99,7 @@ public final class AssetFiles {
     this.signatures = signatures;
     this.versions = versions;
     this.readers = Map.of();
-    this.copies = new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of());
+    this.copies = new RemoteAssetSources(Optional.of(cache), Map.of(), digest -> List.of());
     this.remote = remote;
   }
 
@@ -179,7 +179,7 @@ public final class AssetFiles {
     List<BlobSource> sources =
         new ArrayList<>(copies.peers().apply(new Sha256(asset.getChecksum())));
     sources.add(
-        new StoreSource(
+        new StoreBlobSource(
             AssetErrors.backendName(asset),
             reader(asset),
             asset.getLocation(),
@@ -342,7 +342,7 @@ public final class AssetFiles {
   }
 
   /** How the asset's bytes have come so far; empty if they are not being fetched. */
-  public Optional<ByteCounts> fetchCounts(Asset asset) {
+  public Optional<TransferByteCounts> fetchCounts(Asset asset) {
     return cacheFor(asset).flatMap(cache -> cache.fetchCounts(new Sha256(asset.getChecksum())));
   }
 
@@ -389,7 +389,7 @@ public final class AssetFiles {
 
     try {
       return cache.hold(
-          new WantedBlob(
+          new BlobFetchRequest(
               digest,
               asset.getSizeBytes(),
               sources,

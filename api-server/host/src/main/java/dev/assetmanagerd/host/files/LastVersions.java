@@ -3,7 +3,7 @@ package dev.assetmanagerd.host.files;
 import com.google.common.cache.CacheBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.packing.PackSizes;
+import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import java.time.Duration;
@@ -40,7 +40,7 @@ public final class LastVersions {
   public void remember(Asset set, SnapshotDetails details, SetFile file) {
     if (details.hasVm()
         && Manifests.isLayered(file)
-        && PackSizes.isLarge(file.getPack().getDataBytes())) {
+        && PackSizeThresholds.isLarge(file.getPack().getDataBytes())) {
       String vm = details.getVm().getName();
       versions.put(
           new Key(vm, file.getName()), new Version(vm, set.getId(), set.getCreatedAt(), file));

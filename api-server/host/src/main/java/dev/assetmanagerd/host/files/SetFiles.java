@@ -3,17 +3,17 @@ package dev.assetmanagerd.host.files;
 import com.google.common.util.concurrent.Striped;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
-import dev.assetmanagerd.packing.PackSizes;
-import dev.assetmanagerd.packing.PageTable;
+import dev.assetmanagerd.packing.PackSizeThresholds;
+import dev.assetmanagerd.packing.PageHashTable;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheFullException;
-import dev.assetmanagerd.storage.cache.CacheRoom;
+import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.stream.ContentDigests;
@@ -70,8 +70,8 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
     if (file.hasPack()) {
       names.add(nameOf(file).hex());
     }
-    if (!file.getChecksum().isEmpty() && PackSizes.deservesLayers(file.getSizeBytes())) {
-      names.add(PageTables.nameOf(file).hex());
+    if (!file.getChecksum().isEmpty() && PackSizeThresholds.deservesLayers(file.getSizeBytes())) {
+      names.add(PageHashTableCache.nameOf(file).hex());
     }
     return names;
   }
@@ -85,8 +85,9 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
 
   /** Whether the cache's file system has reflinks. */
   public boolean canClone() {
-    try (CacheRoom room = files.cache().map(LocalBlobs::room).orElse(null)) {
-      return room != null && room.canClone();
+    try (CacheReservations reservations =
+        files.cache().map(LocalBlobs::reservations).orElse(null)) {
+      return reservations != null && reservations.canClone();
     }
   }
 
@@ -103,17 +104,19 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
         && file.getSecret()
         && !file.getChecksum().isEmpty()
         && files.cache().isPresent()) {
-      files.cache().get().glance(new Sha256(plainName(file)));
+      files.cache().get().quickCheck(new Sha256(plainName(file)));
     }
   }
 
   /** A large layered file that is cloned is left to the scrub, because nothing else reads it. */
   boolean staysUnread(SetFile file) {
-    if (!Manifests.isLayered(file) || !PackSizes.isLarge(file.getPack().getDataBytes())) {
+    if (!Manifests.isLayered(file) || !PackSizeThresholds.isLarge(file.getPack().getDataBytes())) {
       return false;
     }
-    try (CacheRoom room = files.cache().map(LocalBlobs::room).orElse(null)) {
-      return room != null && target.map(room::canCloneTo).orElseGet(room::canClone);
+    try (CacheReservations reservations =
+        files.cache().map(LocalBlobs::reservations).orElse(null)) {
+      return reservations != null
+          && target.map(reservations::canCloneTo).orElseGet(reservations::canClone);
     }
   }
 
@@ -172,29 +175,35 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
                             + " is packed, and this node has no cache to expand it in; call the host's agent"));
     Pack pack = file.getPack();
     Asset member = members.apply(file.getChecksum());
-    try (CacheRoom room = cache.room();
-        Expansion expansion = new Expansion(this, cache, room, file)) {
+    try (CacheReservations reservations = cache.reservations();
+        PackExpansion expansion = new PackExpansion(this, cache, reservations, file)) {
       expansion.fetch(members, timeout);
       long bytes = pack.getDataBytes();
       boolean moves =
-          movable && !(room.canClone() && room.hasPlentyFor(bytes) && room.tryGrow(bytes));
+          movable
+              && !(reservations.canClone()
+                  && reservations.hasPlentyFor(bytes)
+                  && reservations.tryGrow(bytes));
       if (!movable) {
-        room.grow(bytes, timeout);
+        reservations.grow(bytes, timeout);
       }
-      room.freeDisk(
-          bytes + (Manifests.isLayered(file) ? PageTable.maxBytes(file.getSizeBytes(), bytes) : 0));
-      Expansion.Expanded plain = expansion.write();
+      reservations.freeDisk(
+          bytes
+              + (Manifests.isLayered(file)
+                  ? PageHashTable.maxBytes(file.getSizeBytes(), bytes)
+                  : 0));
+      PackExpansion.Expanded plain = expansion.write();
       if (moves) {
-        return new MovableFile(
+        return new SingleUseVmFile(
             plain.path(),
             left -> {
-              try (CacheRoom later = cache.room()) {
+              try (CacheReservations later = cache.reservations()) {
                 adopt(later, left, file, plain.crc()).close();
               }
             });
       }
       try {
-        return adopt(room, plain.path(), file, plain.crc());
+        return adopt(reservations, plain.path(), file, plain.crc());
       } finally {
         DurableFiles.discard(plain.path());
       }
@@ -209,10 +218,12 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
     }
   }
 
-  private static LocalBlob adopt(CacheRoom room, Path expanded, SetFile file, OptionalInt crc)
+  private static LocalBlob adopt(
+      CacheReservations reservations, Path expanded, SetFile file, OptionalInt crc)
       throws IOException {
-    LocalBlob cached = room.adopt(expanded, nameOf(file), digestOf(file), crc, file.getSecret());
-    room.saveIndex();
+    LocalBlob cached =
+        reservations.adopt(expanded, nameOf(file), digestOf(file), crc, file.getSecret());
+    reservations.saveIndex();
     return cached;
   }
 }

@@ -3,8 +3,8 @@ package dev.assetmanagerd.host.files;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.call.ApiErrors;
-import dev.assetmanagerd.call.Fields;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.signature.SignatureFormat;
 import dev.assetmanagerd.signature.SignaturePolicy;
@@ -62,11 +62,11 @@ public final class SignatureCheck {
    * Refuses a new asset before its bytes are sent or read, as far as that is possible without them.
    */
   public void announced(Asset wanted, List<ByteString> signatures) {
-    if (signatures.size() > Fields.MAX_SIGNATURES) {
+    if (signatures.size() > FieldChecks.MAX_SIGNATURES) {
       throw ApiErrors.invalid(
           "more_signatures",
           "there are %d signatures; an asset may have %d"
-              .formatted(signatures.size(), Fields.MAX_SIGNATURES));
+              .formatted(signatures.size(), FieldChecks.MAX_SIGNATURES));
     }
     signatures.forEach(SignatureCheck::wellFormed);
     if (signatures.isEmpty()) {

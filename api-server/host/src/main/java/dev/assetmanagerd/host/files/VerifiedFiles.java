@@ -1,10 +1,10 @@
 package dev.assetmanagerd.host.files;
 
-import dev.assetmanagerd.call.CallReads;
+import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
-import dev.assetmanagerd.storage.stream.Digests;
+import dev.assetmanagerd.storage.stream.StreamDigester;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
@@ -158,10 +158,10 @@ final class VerifiedFiles {
   private boolean isRightNow(Reading reading, Deadline deadline) throws IOException {
     long size = reading.version().size();
     FileVersion change = FileVersion.strict(reading.file());
-    Digests digest = Digests.toVerify(reading.sparseDigest());
+    StreamDigester digest = StreamDigester.toVerify(reading.sparseDigest());
     long bytes;
     try (ReadableByteChannel channel = opener.open(reading.file())) {
-      bytes = CallReads.readUncut(FIELD, channel, size, deadline, digest);
+      bytes = CancellableBlobReads.readUncut(FIELD, channel, size, deadline, digest);
     }
     if (bytes != size || !digest.finish().matches(reading.digest().hex(), reading.sparseDigest())) {
       if (damaged.size() < MAX_REMEMBERED) {
@@ -181,7 +181,8 @@ final class VerifiedFiles {
   private static Optional<Boolean> await(
       CompletableFuture<Boolean> first, Reading reading, Deadline deadline) throws IOException {
     try {
-      return Optional.of(CallReads.await(first, FIELD, reading.version().size(), deadline));
+      return Optional.of(
+          CancellableBlobReads.await(first, FIELD, reading.version().size(), deadline));
     } catch (CancellationException e) {
       return Optional.empty();
     }

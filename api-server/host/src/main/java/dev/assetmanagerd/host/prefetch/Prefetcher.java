@@ -5,12 +5,13 @@ import com.google.common.util.concurrent.RateLimiter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.prepare.CopiesAhead;
-import dev.assetmanagerd.manifest.HostFacts;
-import dev.assetmanagerd.manifest.SetContent;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.prefetch.v1.Host;
+import dev.assetmanagerd.settings.PrefetchOptions;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.CacheFullException;
@@ -65,7 +66,7 @@ public final class Prefetcher implements AutoCloseable {
   /** Knows the members of sets. */
   public interface Sets {
     /** Returns the members for a host, and whether each is shared. Throws if no variant fits. */
-    Map<Asset, Boolean> membersFor(Asset set, HostFacts host);
+    Map<Asset, Boolean> membersFor(Asset set, HostProperties host);
   }
 
   /** A running or queued prefetch. */
@@ -85,16 +86,16 @@ public final class Prefetcher implements AutoCloseable {
   }
 
   /**
-   * @param noRoom whether a retry would fail too, as long as the host must keep what it has
+   * @param noSpace whether a retry would fail too, as long as the host must keep what it has
    */
-  private record Failure(String why, boolean noRoom) {}
+  private record Failure(String why, boolean noSpace) {}
 
   private final String nodeId;
   private final AssetFiles files;
-  private final CopiesAhead copies;
+  private final ReadyCopyPolicy copies;
   private final Upstream peers;
   private final Sets sets;
-  private final HostFacts facts;
+  private final HostProperties facts;
   private final PrefetchOptions options;
   private final RateLimiter rate;
   private final ExecutorService thread = Threads.pool("asset-prefetch-%d", 1);
@@ -115,13 +116,13 @@ public final class Prefetcher implements AutoCloseable {
   public Prefetcher(
       String nodeId,
       AssetFiles files,
-      CopiesAhead copies,
+      ReadyCopyPolicy copies,
       Upstream peers,
       Sets sets,
       PrefetchOptions options,
       Meters meters) {
     this.sets = sets;
-    this.facts = HostFacts.ofThisHost(options.hostLabels());
+    this.facts = HostProperties.ofThisHost(options.hostLabels());
     this.nodeId = nodeId;
     this.files = files;
     this.copies = copies;
@@ -159,7 +160,7 @@ public final class Prefetcher implements AutoCloseable {
 
   /** What this host has of an asset. */
   public Host holding(Asset asset) throws IOException {
-    return SetContent.isSet(asset) ? holdingOfSet(asset) : holdingOfFile(asset);
+    return SetWithManifest.isSet(asset) ? holdingOfSet(asset) : holdingOfFile(asset);
   }
 
   /** A set is as far as the last of its members. Its present bytes stand for their share. */
@@ -221,7 +222,7 @@ public final class Prefetcher implements AutoCloseable {
     } else if (arrived.isPresent()) {
       host.setState(Host.State.STATE_FETCHING);
     } else if (failure != null) {
-      host.setState(Host.State.STATE_FAILED).setError(failure.why()).setNoRoom(failure.noRoom());
+      host.setState(Host.State.STATE_FAILED).setError(failure.why()).setNoRoom(failure.noSpace());
     } else {
       host.setState(Host.State.STATE_ABSENT);
     }
@@ -238,7 +239,7 @@ public final class Prefetcher implements AutoCloseable {
   public Host begin(Asset asset, List<String> upstream, List<String> queued) throws IOException {
     Map<Asset, Boolean> wanted;
     try {
-      wanted = SetContent.isSet(asset) ? sets.membersFor(asset, facts) : Map.of(asset, false);
+      wanted = SetWithManifest.isSet(asset) ? sets.membersFor(asset, facts) : Map.of(asset, false);
     } catch (StatusRuntimeException e) {
       wanted = Map.of(); // the result says why
     }
@@ -335,7 +336,7 @@ public final class Prefetcher implements AutoCloseable {
                     id ->
                         peers.arrivingAt(id, digest, () -> !files.isAwaited(asset.getChecksum()))),
             usual.stream())
-        .<BlobSource>map(source -> new PacedSource(source, bytes -> pace(asset, bytes)))
+        .<BlobSource>map(source -> new RateLimitedBlobSource(source, bytes -> pace(asset, bytes)))
         .toList();
   }
 
@@ -349,9 +350,9 @@ public final class Prefetcher implements AutoCloseable {
     }
   }
 
-  private void fail(Asset asset, String why, boolean noRoom) {
+  private void fail(Asset asset, String why, boolean noSpace) {
     log.warn("asset {} is not prefetched: {}", asset.getId(), why);
-    failures.put(asset.getChecksum(), new Failure(why, noRoom));
+    failures.put(asset.getChecksum(), new Failure(why, noSpace));
     failed.increment();
   }
 

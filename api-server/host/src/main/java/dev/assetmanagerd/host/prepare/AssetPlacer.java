@@ -5,21 +5,22 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.Warning;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.host.prepare.AssetSource.Found;
+import dev.assetmanagerd.host.prepare.AssetResolver.Found;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.settings.PrepareSettings;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;
-import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMethod;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -52,7 +53,7 @@ final class AssetPlacer {
    */
   record Call(
       CallScope scope,
-      AssetSource source,
+      AssetResolver source,
       PrepareAssetsRequest request,
       VmDirectory directory,
       Deadline fetchDeadline,
@@ -68,28 +69,28 @@ final class AssetPlacer {
     }
   }
 
-  private final AssetSource cluster;
+  private final AssetResolver cluster;
 
   private final AssetFiles files;
   private final Executor fetchers;
-  private final Placement placement;
-  private final CopiesAhead ahead;
+  private final FilePlacer placement;
+  private final ReadyCopyPolicy ahead;
   private final SignatureCheck signatures;
-  private final PrepareOptions options;
+  private final PrepareSettings options;
   private final FailPoints failPoints;
   private final PrepareCounters counters;
   private final EmptyDisks emptyDisks = new EmptyDisks();
-  private final Semaphore roomTurn = new Semaphore(1, true);
+  private final Semaphore cacheSpaceLock = new Semaphore(1, true);
   private final AtomicBoolean warnedOfOwner = new AtomicBoolean();
 
   AssetPlacer(
-      AssetSource cluster,
+      AssetResolver cluster,
       AssetFiles files,
       Executor fetchers,
-      Placement placement,
-      CopiesAhead ahead,
+      FilePlacer placement,
+      ReadyCopyPolicy ahead,
       SignatureCheck signatures,
-      PrepareOptions options,
+      PrepareSettings options,
       FailPoints failPoints,
       PrepareCounters counters) {
     this.counters = counters;
@@ -105,7 +106,7 @@ final class AssetPlacer {
   }
 
   /** Whether a wrong guess would waste no copy, grant no right, and count no refusal. */
-  boolean isHarmless(Layout guess) {
+  boolean isHarmless(VmDirectoryLayout guess) {
     return guess.entries.stream()
             .allMatch(
                 entry ->
@@ -122,7 +123,8 @@ final class AssetPlacer {
    * @param leased whether leases protect the assets; only then are bytes fetched in parallel
    * @param awaited says whether to go on with a copy
    */
-  PrepareAssetsResponse place(Call call, Layout layout, boolean leased, BooleanSupplier awaited)
+  PrepareAssetsResponse place(
+      Call call, VmDirectoryLayout layout, boolean leased, BooleanSupplier awaited)
       throws IOException {
     Context context = call.finishes() ? Context.current().fork() : Context.current();
     Context callers = context.attach();
@@ -134,7 +136,8 @@ final class AssetPlacer {
   }
 
   private PrepareAssetsResponse fetchAndPlace(
-      Call call, Layout layout, boolean leased, BooleanSupplier awaited) throws IOException {
+      Call call, VmDirectoryLayout layout, boolean leased, BooleanSupplier awaited)
+      throws IOException {
     for (Found found : layout.found) {
       signatures.requireNoRefusal("asset_ids", found.asset(), found.refusal());
       signatures.requireNoRefusal("asset_ids", found.asset(), found.refusalBy(signatures.policy()));
@@ -152,7 +155,7 @@ final class AssetPlacer {
             call.fetchDeadline(),
             call.finishes() ? options.fetchTimeout() : Duration.ZERO,
             leased ? fetchers : Runnable::run,
-            roomTurn)) {
+            cacheSpaceLock)) {
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
@@ -179,7 +182,7 @@ final class AssetPlacer {
           var unused = cluster.resolve(call.scope(), List.of(asset.getId()));
         }
       }
-      Answers.checkAwaited();
+      UnaryResponses.checkAwaited();
       call.vacate().ifPresent(Runnable::run);
       try {
         guest.warnings.addAll(placeItems(call, layout, items, awaited));
@@ -199,7 +202,7 @@ final class AssetPlacer {
     }
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
-    Answers.checkAwaited();
+    UnaryResponses.checkAwaited();
     return Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build();
   }
 
@@ -209,7 +212,7 @@ final class AssetPlacer {
    * @param items begins with the manifest, if any, and the entries
    */
   private List<Warning> placeItems(
-      Call call, Layout layout, List<PlacementItem> items, BooleanSupplier awaited)
+      Call call, VmDirectoryLayout layout, List<PlacementItem> items, BooleanSupplier awaited)
       throws IOException {
     List<Asset> assets = layout.assets();
     VmDirectory directory = call.directory();
@@ -227,7 +230,7 @@ final class AssetPlacer {
             made -> {
               if (layout.chosen.isPresent()) {
                 var set =
-                    new AssetSource.PlacedSet(
+                    new AssetResolver.PlacedSet(
                         call.request(),
                         directory.owner(),
                         layout.chosen.get().getKey(),
@@ -265,9 +268,9 @@ final class AssetPlacer {
    * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
    * file goes on if the caller gives up, or no call would ever get a large one.
    */
-  private LocalBlob hold(Call call, Layout layout, Asset asset, Duration timeout)
+  private LocalBlob hold(Call call, VmDirectoryLayout layout, Asset asset, Duration timeout)
       throws IOException {
-    List<Layout.Entry> uses =
+    List<VmDirectoryLayout.Entry> uses =
         layout.entries.stream()
             .filter(
                 entry ->
@@ -280,7 +283,7 @@ final class AssetPlacer {
     boolean once = named.snapshot().hasVm() && uses.size() == 1 && !file.getShared();
     if (once && call.vacate().isPresent()) {
       Optional<LocalBlob> kept =
-          new KeptDisks(files, placement).find(call.directory(), named, file, timeout);
+          new DiskReuse(files, placement).find(call.directory(), named, file, timeout);
       if (kept.isPresent()) {
         return kept.get();
       }

@@ -3,8 +3,8 @@ package dev.assetmanagerd.host.prepare;
 import com.google.common.base.Throwables;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.call.Answers;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -49,19 +49,19 @@ final class FetchedFiles implements AutoCloseable {
    *     has the remaining time
    * @param localTime how long after the deadline files may still be expanded and checked
    * @param executor may run a task on the submitting thread
-   * @param turn calls that lack room release their files and retry one at a time. Otherwise each
-   *     could hold the room that another waits for
+   * @param spaceLock calls that lack room release their files and retry one at a time. Otherwise
+   *     each could hold the room that another waits for
    */
   static FetchedFiles hold(
       Source source,
-      AssetSource cluster,
+      AssetResolver cluster,
       List<Asset> assets,
       Deadline deadline,
       Duration localTime,
       Executor executor,
-      Semaphore turn)
+      Semaphore spaceLock)
       throws IOException {
-    boolean hasTurn = false;
+    boolean hasLock = false;
     try {
       while (true) {
         FetchedFiles fetched =
@@ -73,27 +73,27 @@ final class FetchedFiles implements AutoCloseable {
           return fetched;
         } catch (RuntimeException e) {
           fetched.close();
-          if (deadline.isExpired() || !fetched.lacksRoomForNow(assets)) {
+          if (deadline.isExpired() || !fetched.lacksSpaceForNow(assets)) {
             throw e;
           }
         }
-        if (hasTurn) {
+        if (hasLock) {
           Await.pauseOrThrow(Duration.ofMillis(POLL_MILLIS));
         }
-        while (!hasTurn && Answers.isAwaited() && !deadline.isExpired()) {
-          hasTurn = turn.tryAcquire(1, TimeUnit.SECONDS);
+        while (!hasLock && UnaryResponses.isAwaited() && !deadline.isExpired()) {
+          hasLock = spaceLock.tryAcquire(1, TimeUnit.SECONDS);
         }
       }
     } catch (InterruptedException e) {
       throw Await.interrupted("for room in the cache", e);
     } finally {
-      if (hasTurn) {
-        turn.release();
+      if (hasLock) {
+        spaceLock.release();
       }
     }
   }
 
-  private boolean lacksRoomForNow(List<Asset> assets) {
+  private boolean lacksSpaceForNow(List<Asset> assets) {
     List<String> own = assets.stream().map(Asset::getChecksum).toList();
     List<Throwable> failures =
         files.stream()
@@ -114,7 +114,7 @@ final class FetchedFiles implements AutoCloseable {
       started.add(
           CompletableFuture.supplyAsync(
               () -> {
-                Answers.checkAwaited();
+                UnaryResponses.checkAwaited();
                 try {
                   return fetch.of(asset);
                 } catch (IOException e) {

@@ -8,12 +8,12 @@ import dev.assetmanagerd.api.v1.Mount;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.api.v1.Warning;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.image.Ext4Header;
 import dev.assetmanagerd.image.FileKind;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotNote;
@@ -37,7 +37,7 @@ final class GuestSetup {
   final List<Warning> warnings = new ArrayList<>();
 
   private final PrepareAssetsRequest request;
-  private final Layout layout;
+  private final VmDirectoryLayout layout;
 
   /** From the call's settings, or else from those of its save. */
   private final List<Mount> mounts;
@@ -45,26 +45,27 @@ final class GuestSetup {
   /** By file name. Only the files that matter are read. */
   private final Map<String, Ext4Header> headers = new TreeMap<>();
 
-  GuestSetup(PrepareAssetsRequest request, Layout layout, FetchedFiles fetched) throws IOException {
+  GuestSetup(PrepareAssetsRequest request, VmDirectoryLayout layout, FetchedFiles fetched)
+      throws IOException {
     this.request = request;
     this.layout = layout;
     this.mounts =
         request.hasSettings()
             ? request.getSettings().getMountsList()
             : savedMounts(layout, fetched);
-    List<Layout.Entry> extended =
+    List<VmDirectoryLayout.Entry> extended =
         layout.entries.stream()
             .filter(entry -> entry.file().getExtendToBytes() > entry.file().getSizeBytes())
             .toList();
     for (int i = 0; i < layout.entries.size(); i++) {
-      Layout.Entry entry = layout.entries.get(i);
+      VmDirectoryLayout.Entry entry = layout.entries.get(i);
       String name = entry.file().getName();
       checkKind(entry, fetched.path(i));
       if (!extended.isEmpty() || request.hasSettings()) {
         Ext4Header.of(fetched.path(i)).ifPresent(header -> headers.put(name, header));
       }
     }
-    for (Layout.Entry entry : extended) {
+    for (VmDirectoryLayout.Entry entry : extended) {
       whyNotGrown(entry)
           .ifPresent(
               why ->
@@ -78,15 +79,16 @@ final class GuestSetup {
   }
 
   /** They decide how an empty disk is formatted, so they are read only if there is one. */
-  private static List<Mount> savedMounts(Layout layout, FetchedFiles fetched) throws IOException {
+  private static List<Mount> savedMounts(VmDirectoryLayout layout, FetchedFiles fetched)
+      throws IOException {
     int at =
         Iterables.indexOf(
-            layout.entries, entry -> entry.file().getName().equals(SettingsFile.NAME));
+            layout.entries, entry -> entry.file().getName().equals(VmSettingsFile.NAME));
     if (at < 0 || layout.emptyDisks.isEmpty()) {
       return List.of();
     }
     try (InputStream in = Files.newInputStream(fetched.path(at))) {
-      return SettingsFile.read(in.readNBytes(SettingsFile.MAX_FILE_BYTES))
+      return VmSettingsFile.read(in.readNBytes(VmSettingsFile.MAX_FILE_BYTES))
           .map(VmSettings::getMountsList)
           .orElse(List.of());
     }
@@ -95,7 +97,7 @@ final class GuestSetup {
   /**
    * Only the guest grows a file system: a tool on the host would have to trust the guest's bytes.
    */
-  private Optional<String> whyNotGrown(Layout.Entry entry) {
+  private Optional<String> whyNotGrown(VmDirectoryLayout.Entry entry) {
     Ext4Header header = headers.get(entry.file().getName());
     boolean saved = entry.file().getSecret();
     if (header == null || !header.isOurs()) {
@@ -118,7 +120,7 @@ final class GuestSetup {
             "no image of this call has an init that grows it; run resize2fs in the VM, or pull the image again with --init and use that");
   }
 
-  private void checkKind(Layout.Entry entry, Path bytes) throws IOException {
+  private void checkKind(VmDirectoryLayout.Entry entry, Path bytes) throws IOException {
     SetFile file = entry.file();
     AssetType type = entry.asset().getType();
     boolean mayBePack =
@@ -182,11 +184,11 @@ final class GuestSetup {
               "the root is shared, and no empty disk is left to take its writes, so the VM can mount only at directories that the image has; add an empty disk that is not mounted"));
     }
     byte[] bytes =
-        SettingsFile.write(
+        VmSettingsFile.write(
             settings, settings.getMountsList().stream().map(this::forGuest).toList());
     return new PlacementItem(
-        new PlacementSource.OfBytes(SettingsFile.NAME, bytes),
-        SettingsFile.NAME,
+        new PlacementSource.OfBytes(VmSettingsFile.NAME, bytes),
+        VmSettingsFile.NAME,
         PlacementMode.COPY,
         true,
         0,
@@ -209,7 +211,7 @@ final class GuestSetup {
     if (headers.keySet().stream().anyMatch(this::hasInit)) {
       return;
     }
-    for (Layout.Entry entry : layout.entries) {
+    for (VmDirectoryLayout.Entry entry : layout.entries) {
       if (entry.asset().getType() == AssetType.ASSET_TYPE_ROOTFS
           && !isMounted(entry.file().getName())) {
         throw ErrorReason.SETTINGS_UNUSABLE.error(

@@ -2,13 +2,13 @@ package dev.assetmanagerd.host.prepare;
 
 import com.google.common.base.Ascii;
 import dev.assetmanagerd.api.v1.Warning;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.host.prepare.AssetSource.Found;
-import dev.assetmanagerd.manifest.FileRole;
-import dev.assetmanagerd.manifest.HostFacts;
+import dev.assetmanagerd.host.prepare.AssetResolver.Found;
+import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SettingsFile;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotNote;
@@ -33,7 +33,7 @@ final class ResumeCheck {
    *
    * @param items of the layout's entries
    */
-  static List<Warning> of(Layout layout, List<PlacementItem> items, VmFiles directory) {
+  static List<Warning> of(VmDirectoryLayout layout, List<PlacementItem> items, VmFiles directory) {
     Found set = layout.chosen.orElseThrow().getKey();
     String id = ApiErrors.quoted(set.asset().getId());
     List<SetFile> own =
@@ -42,7 +42,7 @@ final class ResumeCheck {
                 file ->
                     file.getSecret()
                         && !Manifests.isInherited(file)
-                        && !file.getName().equals(SettingsFile.NAME))
+                        && !file.getName().equals(VmSettingsFile.NAME))
             .toList();
     SnapshotNote note = set.snapshot().getNote();
     List<Warning> warnings =
@@ -66,11 +66,11 @@ final class ResumeCheck {
     if (note.hasUses()
         ? note.getUses().getMonitorCount() == 0
         : own.stream()
-            .allMatch(file -> FileRole.of(file.getName(), file.getShared()) == FileRole.DISK)) {
+            .allMatch(file -> VmFileRole.of(file.getName(), file.getShared()) == VmFileRole.DISK)) {
       return warnings;
     }
     otherKernel(
-            layout.chosen.orElseThrow().getValue().getRequiresOrDefault(HostFacts.MONITOR, ""),
+            layout.chosen.orElseThrow().getValue().getRequiresOrDefault(HostProperties.MONITOR, ""),
             note.getHostKernel())
         .map(WarningReason.OTHER_HOST_KERNEL::of)
         .ifPresent(warnings::add);
@@ -82,7 +82,7 @@ final class ResumeCheck {
         String problem =
             "%s has changed since snapshot %s was prepared here, so it does not fit that snapshot's memory; resume in a new directory, or boot from the disks that are here"
                 .formatted(ApiErrors.quoted(item.fileName()), id);
-        if (note.hasUses() || own.stream().anyMatch(FileRole::isSaved)) {
+        if (note.hasUses() || own.stream().anyMatch(VmFileRole::isSaved)) {
           throw ErrorReason.DIRECTORY_IN_USE.error("target_path: " + problem);
         }
         warnings.add(WarningReason.SAVE_DOUBTFUL.of(problem, Map.of("file", item.fileName())));
@@ -93,12 +93,12 @@ final class ResumeCheck {
 
   static Optional<String> otherKernel(String monitor, String kernel) {
     return kernel.isEmpty()
-            || kernel.equals(HostFacts.kernel())
+            || kernel.equals(HostProperties.kernel())
             || !Ascii.toLowerCase(monitor).contains("firecracker")
         ? Optional.empty()
         : Optional.of(
             "the snapshot is from a host with Linux %s, and this one has %s; Firecracker may fail to load it"
-                .formatted(ApiErrors.quoted(kernel), HostFacts.kernel()));
+                .formatted(ApiErrors.quoted(kernel), HostProperties.kernel()));
   }
 
   private static boolean hasChanged(VmFiles directory, PlacementItem item) {

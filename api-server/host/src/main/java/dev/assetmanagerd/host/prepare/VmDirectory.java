@@ -1,13 +1,14 @@
 package dev.assetmanagerd.host.prepare;
 
-import dev.assetmanagerd.call.ApiErrors;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
-import dev.assetmanagerd.storage.place.FileAccess;
+import dev.assetmanagerd.settings.PrepareSettings;
 import dev.assetmanagerd.storage.place.FileOwner;
+import dev.assetmanagerd.storage.place.FileOwnerAndMode;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;
-import dev.assetmanagerd.storage.place.Placement;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.VmFiles;
@@ -23,16 +24,16 @@ import java.util.function.Consumer;
 
 /** The directory of one call's VM, and who gets the writable files in it. */
 public final class VmDirectory {
-  private final Placement placement;
+  private final FilePlacer placement;
   private final Path path;
-  private final FileAccess access;
+  private final FileOwnerAndMode access;
 
   /** Checks that the caller may have files placed there, without accessing the file system. */
-  VmDirectory(Placement placement, PrepareOptions options, CallScope scope, String target) {
+  VmDirectory(FilePlacer placement, PrepareSettings options, CallScope scope, String target) {
     this.placement = placement;
     this.path = targetPath(target);
     checkTarget(placement, path);
-    if (!options.remoteCallers() && !OwnHost.contains(scope.caller())) {
+    if (!options.remoteCallers() && !LocalCallerCheck.contains(scope.caller())) {
       throw ErrorReason.DIRECTORY_FORBIDDEN.error(
           "target_path: is a directory of this node's host, and the caller is on another; ask the"
               + " agent (port 8093) or node on the caller's own host. If a proxy sent the call here, that node may be down:"
@@ -55,7 +56,7 @@ public final class VmDirectory {
         && !access.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
-  /** See {@link Placement#place(Path, List, FileAccess, BooleanSupplier, Consumer)}. */
+  /** See {@link FilePlacer#place(Path, List, FileOwnerAndMode, BooleanSupplier, Consumer)}. */
   List<PlacedFile> place(
       List<PlacementItem> items, BooleanSupplier awaited, Consumer<VmFiles> confirm) {
     try {
@@ -73,7 +74,7 @@ public final class VmDirectory {
     }
   }
 
-  private static void checkTarget(Placement placement, Path target) {
+  private static void checkTarget(FilePlacer placement, Path target) {
     if (placement.isRoot(target)) {
       throw ApiErrors.invalid(
           "target_path",
@@ -94,7 +95,7 @@ public final class VmDirectory {
   }
 
   /** Callers may choose root as the owner only if the operator has configured root. */
-  private static FileAccess access(PrepareOptions options, PrepareHeaders headers) {
+  private static FileOwnerAndMode access(PrepareSettings options, PrepareHeaders headers) {
     if (headers.owner().isEmpty()) {
       return options.access();
     }
@@ -108,7 +109,7 @@ public final class VmDirectory {
           owner.toString(),
           "must not name user or group 0, unless PREPARE_OWNER of this node does");
     }
-    return new FileAccess(Optional.of(owner), options.access().permissions());
+    return new FileOwnerAndMode(Optional.of(owner), options.access().permissions());
   }
 
   private static StatusRuntimeException refused(PlacementException failure) {

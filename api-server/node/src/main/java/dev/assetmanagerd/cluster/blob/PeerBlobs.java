@@ -2,14 +2,14 @@ package dev.assetmanagerd.cluster.blob;
 
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
-import dev.assetmanagerd.cluster.peer.SentTracer;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
+import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import dev.assetmanagerd.host.blob.PeerBlobStream;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.BlobPart;
+import dev.assetmanagerd.storage.cache.BlobRangeRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import io.grpc.ClientCall;
 import java.io.IOException;
@@ -36,7 +36,7 @@ public final class PeerBlobs {
   private static final Duration PAUSE = Duration.ofSeconds(30);
   private static final Duration ARRIVAL_PAUSE = Duration.ofMillis(100);
 
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final LongSupplier nanoClock;
 
   /** Nodes to skip, with the time until which they are skipped. */
@@ -46,7 +46,7 @@ public final class PeerBlobs {
    * @param links to the other nodes
    * @param nanoClock monotonic clock
    */
-  public PeerBlobs(NodeLinks links, LongSupplier nanoClock) {
+  public PeerBlobs(NodeConnections links, LongSupplier nanoClock) {
     this.links = links;
     this.nanoClock = nanoClock;
   }
@@ -78,7 +78,7 @@ public final class PeerBlobs {
 
     @Override
     public ReadableByteChannel open(long offset, long length) throws IOException {
-      return open(BlobPart.whole(offset, length));
+      return open(BlobRangeRequest.whole(offset, length));
     }
 
     @Override
@@ -87,7 +87,7 @@ public final class PeerBlobs {
     }
 
     @Override
-    public ReadableByteChannel open(BlobPart part) throws IOException {
+    public ReadableByteChannel open(BlobRangeRequest part) throws IOException {
       PeerBlobStream stream = peers.open(nodeId, digest, part, arriving);
       // The cache interrupts this if no bytes come for too long.
       while (arriving && part.length() > 0 && stream.isEmpty()) {
@@ -102,7 +102,8 @@ public final class PeerBlobs {
   }
 
   private PeerBlobStream open(
-      String nodeId, Sha256 digest, @Nullable BlobPart part, boolean arriving) throws IOException {
+      String nodeId, Sha256 digest, @Nullable BlobRangeRequest part, boolean arriving)
+      throws IOException {
     ClientCall<ReadCachedBlobRequest, ReadCachedBlobChunk> call;
     try {
       call =
@@ -110,7 +111,7 @@ public final class PeerBlobs {
               nodeId,
               NodeServiceGrpc.getReadCachedBlobMethod(),
               Deadlines.after(STREAM_TIMEOUT),
-              new SentTracer());
+              new RequestSentTracer());
     } catch (IllegalArgumentException e) { // the member was removed meanwhile
       throw lacking(nodeId, digest, e);
     }

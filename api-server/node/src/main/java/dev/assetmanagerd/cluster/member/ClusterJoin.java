@@ -3,14 +3,14 @@ package dev.assetmanagerd.cluster.member;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.AnyMember;
+import dev.assetmanagerd.cluster.peer.AnyMemberClient;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
-import dev.assetmanagerd.raft.data.Joining;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.raft.data.JoinSettings;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -31,7 +31,7 @@ public final class ClusterJoin implements AutoCloseable {
 
   private final List<String> addresses;
   private final AddMemberRequest request;
-  private final ChannelSecurity security;
+  private final ConnectionSecurity security;
   private final BooleanSupplier done;
   private final Runnable whenDone;
   private final CountDownLatch closed = new CountDownLatch(1);
@@ -50,7 +50,7 @@ public final class ClusterJoin implements AutoCloseable {
       String apiAddress,
       String nodeId,
       boolean listener,
-      ChannelSecurity security,
+      ConnectionSecurity security,
       BooleanSupplier done,
       Runnable whenDone) {
     this.addresses = List.copyOf(addresses);
@@ -74,12 +74,12 @@ public final class ClusterJoin implements AutoCloseable {
    * @throws IOException if no member answers in time, if it is another cluster, if the cluster
    *     needs a newer program, or if it already has a member with this id
    */
-  public static Joining find(
+  public static JoinSettings find(
       List<String> addresses,
       String clusterId,
       String nodeId,
       int highestLevel,
-      ChannelSecurity security,
+      ConnectionSecurity security,
       Duration timeout)
       throws IOException {
     ListMembersResponse cluster = members(addresses, security, timeout);
@@ -100,14 +100,14 @@ public final class ClusterJoin implements AutoCloseable {
                   + " \"assetmanagerd cluster remove %s\"")
               .formatted(clusterId, nodeId, nodeId));
     }
-    return new Joining(
+    return new JoinSettings(
         cluster.getLineage(), Math.min(cluster.getConfigurationIndex(), cluster.getCommitIndex()));
   }
 
   private static ListMembersResponse members(
-      List<String> addresses, ChannelSecurity security, Duration timeout) throws IOException {
+      List<String> addresses, ConnectionSecurity security, Duration timeout) throws IOException {
     try {
-      return new AnyMember(addresses, security).members(timeout);
+      return new AnyMemberClient(addresses, security).members(timeout);
     } catch (IOException e) {
       throw new IOException("CLUSTER_JOIN: " + e.getMessage(), e);
     }
@@ -135,7 +135,7 @@ public final class ClusterJoin implements AutoCloseable {
   private boolean askedAt(String address) {
     try {
       var added =
-          NodeLinks.callAt(
+          NodeConnections.callAt(
                   security,
                   address,
                   ClusterServiceGrpc.getAddMemberMethod(),

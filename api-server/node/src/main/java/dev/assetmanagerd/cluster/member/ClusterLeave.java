@@ -2,14 +2,14 @@ package dev.assetmanagerd.cluster.member;
 
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
-import dev.assetmanagerd.cluster.peer.AnyMember;
+import dev.assetmanagerd.cluster.peer.AnyMemberClient;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.cluster.v1.ListMembersResponse;
 import dev.assetmanagerd.cluster.v1.Member;
 import dev.assetmanagerd.cluster.v1.RemoveMemberRequest;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ public final class ClusterLeave {
   private final List<String> addresses;
   private final String clusterId;
   private final String nodeId;
-  private final ChannelSecurity security;
+  private final ConnectionSecurity security;
 
   /**
    * @param addresses API addresses of other members; one that answers is enough
@@ -38,7 +38,7 @@ public final class ClusterLeave {
    * @param security of the connections to them
    */
   public ClusterLeave(
-      List<String> addresses, String clusterId, String nodeId, ChannelSecurity security) {
+      List<String> addresses, String clusterId, String nodeId, ConnectionSecurity security) {
     this.addresses = List.copyOf(addresses);
     this.clusterId = clusterId;
     this.nodeId = nodeId;
@@ -116,7 +116,7 @@ public final class ClusterLeave {
   }
 
   private ListMembersResponse cluster() throws IOException {
-    return new AnyMember(addresses, security).members(ASK_TIMEOUT);
+    return new AnyMemberClient(addresses, security).members(ASK_TIMEOUT);
   }
 
   private Optional<Member> member() throws IOException {
@@ -141,7 +141,7 @@ public final class ClusterLeave {
     List<String> failures = new ArrayList<>();
     for (String address : addresses) {
       var removal =
-          NodeLinks.callAt(
+          NodeConnections.callAt(
               security,
               address,
               ClusterServiceGrpc.getRemoveMemberMethod(),

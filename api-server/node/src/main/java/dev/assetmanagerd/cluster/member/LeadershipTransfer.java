@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cluster.member;
 
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
 import dev.assetmanagerd.node.v1.HandOverLeadershipRequest;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
@@ -20,7 +20,7 @@ public final class LeadershipTransfer {
 
   private final String selfId;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final Executor later;
   private final LongSupplier nanoClock;
 
@@ -29,7 +29,11 @@ public final class LeadershipTransfer {
    * @param nanoClock monotonic clock in nanoseconds
    */
   public LeadershipTransfer(
-      String selfId, LocalNode node, NodeLinks links, Executor executor, LongSupplier nanoClock) {
+      String selfId,
+      LocalNode node,
+      NodeConnections links,
+      Executor executor,
+      LongSupplier nanoClock) {
     this.selfId = selfId;
     this.node = node;
     this.links = links;

@@ -3,7 +3,7 @@ package dev.assetmanagerd.cluster.member;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.cluster.member.MemberChanges.Done;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.v1.AddMemberRequest;
 import dev.assetmanagerd.cluster.v1.AddMemberResponse;
 import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
@@ -41,9 +41,9 @@ public final class MemberCalls {
   private final Membership membership;
   private final MemberChanges changes;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final LeadershipTransfer transfer;
-  private final ClusterTrail trail;
+  private final ClusterChangeAudit trail;
   private final Executor executor;
   private final LongSupplier nanoClock;
 
@@ -60,9 +60,9 @@ public final class MemberCalls {
       IntSupplier formatLevel,
       Membership membership,
       LocalNode node,
-      NodeLinks links,
+      NodeConnections links,
       LeadershipTransfer transfer,
-      ClusterTrail trail,
+      ClusterChangeAudit trail,
       Executor executor,
       LongSupplier nanoClock) {
     this.selfId = selfId;

@@ -4,8 +4,8 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.MembershipException;
 import dev.assetmanagerd.cluster.peer.MembershipException.Rule;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.peer.NodeErrors;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.NodeStatus;
@@ -52,13 +52,13 @@ final class MemberChanges {
   private final String clusterId;
   private final String lineage;
   private final Membership membership;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final AtomicReference<@Nullable String> underWay = new AtomicReference<>();
 
   /**
    * @param lineage generation of the cluster
    */
-  MemberChanges(String clusterId, String lineage, Membership membership, NodeLinks links) {
+  MemberChanges(String clusterId, String lineage, Membership membership, NodeConnections links) {
     this.clusterId = clusterId;
     this.lineage = lineage;
     this.membership = membership;
@@ -108,7 +108,7 @@ final class MemberChanges {
         "adding the node at " + apiAddress,
         () -> {
           PeerSpec node = identify(apiAddress, expectedId);
-          MemberRules.mayBeReached(settled().all(), node);
+          MemberChangeRules.mayBeReached(settled().all(), node);
           long index = ensureMember(node, deadline);
           Member member = require(node.id());
           if (listener) {
@@ -139,7 +139,7 @@ final class MemberChanges {
           if (gone.isEmpty()) {
             return false;
           }
-          change(now, MemberRules.removed(now, gone.get(), this::answers, force), deadline);
+          change(now, MemberChangeRules.removed(now, gone.get(), this::answers, force), deadline);
           return true;
         });
   }
@@ -147,7 +147,7 @@ final class MemberChanges {
   /** Fails if the member may not be removed at present. */
   void checkRemoval(String id, boolean force) {
     Members now = contactedMembers();
-    now.find(id).ifPresent(gone -> MemberRules.removed(now, gone, this::answers, force));
+    now.find(id).ifPresent(gone -> MemberChangeRules.removed(now, gone, this::answers, force));
   }
 
   /** Replaces a member, which must not be this node, by a new node. */
@@ -157,7 +157,8 @@ final class MemberChanges {
         () -> {
           PeerSpec node = identify(apiAddress, expectedId);
           requireReplaceable(oldId, node);
-          MemberRules.mayBeReached(MemberRules.without(settled(), oldId).toList(), node);
+          MemberChangeRules.mayBeReached(
+              MemberChangeRules.without(settled(), oldId).toList(), node);
           long index = ensureMember(node, deadline);
           Members now = contactedMembers();
           Member joined = require(node.id());
@@ -172,8 +173,8 @@ final class MemberChanges {
           }
           List<Member> to =
               joined.voter()
-                  ? MemberRules.removed(now, old.get(), this::answers, true)
-                  : MemberRules.replaced(now, old.get(), joined, this::answers);
+                  ? MemberChangeRules.removed(now, old.get(), this::answers, true)
+                  : MemberChangeRules.replaced(now, old.get(), joined, this::answers);
           change(now, to, deadline);
           return new Done(require(node.id()), index);
         });
@@ -234,7 +235,7 @@ final class MemberChanges {
     }
     PeerSpec node = new PeerSpec(id, status.getRaftAddress(), status.getApiAddress());
     Members now = settled();
-    MemberRules.mayBeAdded(now, node);
+    MemberChangeRules.mayBeAdded(now, node);
     if (now.find(id).isEmpty() && !status.getWaitsToBeAdded()) {
       throw new MembershipException(
           Rule.NOT_WAITING,
@@ -271,7 +272,7 @@ final class MemberChanges {
     }
     awaitCaughtUp(member.id(), membership.commitIndex(), deadline);
     Members now = contactedMembers();
-    change(now, MemberRules.promoted(now, member, this::answers), deadline);
+    change(now, MemberChangeRules.promoted(now, member, this::answers), deadline);
     return require(member.id());
   }
 
@@ -336,7 +337,7 @@ final class MemberChanges {
   }
 
   /** Returns how far another member has applied the log. */
-  static CompletableFuture<Long> applied(NodeLinks links, String id) {
+  static CompletableFuture<Long> applied(NodeConnections links, String id) {
     return links
         .status(id, GetNodeStatusRequest.getDefaultInstance(), Deadlines.after(STATUS_TIMEOUT))
         .thenApply(NodeStatus::getAppliedIndex);

@@ -3,7 +3,7 @@ package dev.assetmanagerd.cluster.member;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.raft.PeerSpec;
@@ -27,13 +27,13 @@ public final class MemberStatuses {
   private final String selfId;
   private final Supplier<List<PeerSpec>> members;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
 
   /**
    * @param members returns all current members, this node included
    */
   public MemberStatuses(
-      String selfId, Supplier<List<PeerSpec>> members, LocalNode node, NodeLinks links) {
+      String selfId, Supplier<List<PeerSpec>> members, LocalNode node, NodeConnections links) {
     this.selfId = selfId;
     this.members = members;
     this.node = node;

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.cluster.peer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
+import dev.assetmanagerd.cluster.peer.connection.RequestSentTracer;
 import io.grpc.ClientCall;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
@@ -19,10 +21,10 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
 
   private final ServerCall<Q, S> caller;
   private final String nodeId;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final Metadata headers;
   private final Deadline deadline;
-  private final SentTracer tracer = new SentTracer();
+  private final RequestSentTracer tracer = new RequestSentTracer();
 
   @GuardedBy("this")
   private @Nullable Q request;
@@ -40,7 +42,7 @@ public final class ForwardedCall<Q, S> extends ServerCall.Listener<Q> {
   ForwardedCall(
       ServerCall<Q, S> caller,
       String nodeId,
-      NodeLinks links,
+      NodeConnections links,
       Metadata headers,
       Deadline deadline) {
     this.caller = caller;

@@ -1,8 +1,9 @@
 package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.access.Caller;
-import dev.assetmanagerd.access.MethodRule;
+import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
 import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -28,9 +29,9 @@ public final class LeaderForwarding implements ServerInterceptor {
 
   private final String selfId;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
 
-  public LeaderForwarding(String selfId, LocalNode node, NodeLinks links) {
+  public LeaderForwarding(String selfId, LocalNode node, NodeConnections links) {
     this.selfId = selfId;
     this.node = node;
     this.links = links;
@@ -39,7 +40,7 @@ public final class LeaderForwarding implements ServerInterceptor {
   @Override
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
-    if (!MethodRule.of(call.getMethodDescriptor()).leaderOnly()) {
+    if (!MethodAccessRule.of(call.getMethodDescriptor()).leaderOnly()) {
       return next.startCall(call, headers);
     }
     Optional<String> leader = node.leaderId();

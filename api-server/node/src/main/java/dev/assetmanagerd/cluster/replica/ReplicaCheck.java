@@ -4,13 +4,13 @@ import com.google.common.util.concurrent.AtomicDouble;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.replica.ReplicaHashCollector.Collected;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
 import dev.assetmanagerd.cluster.v1.CheckedReplica;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.log.v1.CheckReplicas;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -61,7 +61,7 @@ public final class ReplicaCheck {
 
   private final String selfId;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final ReplicaHashCollector collector;
   private final LongSupplier nanoClock;
   private final Map<Verdict, Counter> runs = new EnumMap<>(Verdict.class);
@@ -79,7 +79,7 @@ public final class ReplicaCheck {
       String selfId,
       Supplier<List<Member>> members,
       LocalNode node,
-      NodeLinks links,
+      NodeConnections links,
       Executor executor,
       LongSupplier nanoClock,
       Meters meters) {
@@ -118,7 +118,8 @@ public final class ReplicaCheck {
   public void schedule(NodeContext context, Duration interval) {
     if (!interval.isZero()) {
       context
-          .leaderJob("replica-check", Schedule.every(interval).firstAfter(interval.dividedBy(10)))
+          .leaderJob(
+              "replica-check", JobSchedule.every(interval).firstAfter(interval.dividedBy(10)))
           .interruptAtClose()
           .start(
               term ->

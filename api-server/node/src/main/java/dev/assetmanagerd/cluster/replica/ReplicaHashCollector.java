@@ -3,7 +3,7 @@ package dev.assetmanagerd.cluster.replica;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.LocalNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.Member;
@@ -33,7 +33,7 @@ final class ReplicaHashCollector {
   private final String selfId;
   private final Supplier<List<Member>> members;
   private final LocalNode node;
-  private final NodeLinks links;
+  private final NodeConnections links;
   private final Executor executor;
   private final LongSupplier nanoClock;
 
@@ -54,7 +54,7 @@ final class ReplicaHashCollector {
       String selfId,
       Supplier<List<Member>> members,
       LocalNode node,
-      NodeLinks links,
+      NodeConnections links,
       Executor executor,
       LongSupplier nanoClock) {
     this.selfId = selfId;

@@ -2,21 +2,21 @@ package dev.assetmanagerd.garbage.scrub;
 
 import com.google.common.collect.Comparators;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.asset.AssetSettings;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.leader.Schedule;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.scrub.CacheScrub;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
-import dev.assetmanagerd.storage.scrub.ScrubRate;
-import dev.assetmanagerd.storage.scrub.ScrubRounds;
+import dev.assetmanagerd.storage.scrub.ScrubRateLimiter;
+import dev.assetmanagerd.storage.scrub.ScrubScheduler;
+import dev.assetmanagerd.storage.scrub.ScrubTarget;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -37,7 +37,7 @@ public final class Scrub {
   private final StoreScrub store;
   private final Optional<CacheScrub> ofCache;
   private final NodeContext node;
-  private final ScrubRate rate;
+  private final ScrubRateLimiter rate;
   private final Duration interval;
 
   /**
@@ -53,7 +53,7 @@ public final class Scrub {
       AssetSettings settings,
       Duration reservation,
       BlobStore blobs,
-      LocalCopies copies,
+      RemoteAssetSources copies,
       Optional<BlobCache> cache,
       long bytesPerSecond,
       Duration interval) {
@@ -62,10 +62,10 @@ public final class Scrub {
     this.files = new AssetFiles(settings.backend(), blobs, copies);
     this.node = node;
     this.interval = interval;
-    this.rate = ScrubRate.of(bytesPerSecond);
+    this.rate = ScrubRateLimiter.of(bytesPerSecond);
     ScrubCounters cacheCounters = new ScrubCounters();
-    ScrubMetrics.bind(ScrubPlace.STORE, storeCounters, node.meters());
-    ScrubMetrics.bind(ScrubPlace.CACHE, cacheCounters, node.meters());
+    ScrubMetrics.bind(ScrubTarget.STORE, storeCounters, node.meters());
+    ScrubMetrics.bind(ScrubTarget.CACHE, cacheCounters, node.meters());
     StoreRepair repair =
         new StoreRepair(
             registry,
@@ -96,12 +96,12 @@ public final class Scrub {
   /** Schedules the rounds. The first ones begin at a random time. */
   public void start() {
     if (ofCache.isPresent()) {
-      node.closeAtStop(new ScrubRounds(ofCache.get()::run, interval))
+      node.closeAtStop(new ScrubScheduler(ofCache.get()::run, interval))
           .start(new Random().nextDouble());
     }
     Duration latest = Comparators.min(interval.dividedBy(10), LONGEST_FIRST_DELAY);
-    Schedule rounds =
-        Schedule.every(interval).fromStartToStart().firstBetween(Duration.ZERO, latest);
+    JobSchedule rounds =
+        JobSchedule.every(interval).fromStartToStart().firstBetween(Duration.ZERO, latest);
     node.leaderJob("scrub-store", rounds).start(store);
     node.closeAtStop(rate); // closed first, so that the rounds do not wait for it
   }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage.scrub;
 
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubPlace;
+import dev.assetmanagerd.storage.scrub.ScrubTarget;
 import dev.assetmanagerd.telemetry.Meters;
 import java.util.Locale;
 
@@ -11,7 +11,7 @@ final class ScrubMetrics {
 
   private ScrubMetrics() {}
 
-  static void bind(ScrubPlace scrubbed, ScrubCounters counters, Meters meters) {
+  static void bind(ScrubTarget scrubbed, ScrubCounters counters, Meters meters) {
     String place = scrubbed.name().toLowerCase(Locale.ROOT);
     meters.counter("assetmanager_scrub_blobs", "Blobs checked", counters.blobs::sum, PLACE, place);
     meters.counter("assetmanager_scrub_bytes", "Bytes read", counters.bytes::sum, PLACE, place);

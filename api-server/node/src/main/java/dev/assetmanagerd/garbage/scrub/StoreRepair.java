@@ -4,9 +4,9 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.PathFiles;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.asset.FilesRegisteredByPath;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.NoteBlobs;
@@ -15,11 +15,11 @@ import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.Spool;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.UploadSpool;
+import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
-import dev.assetmanagerd.storage.cache.WantedBlob;
 import dev.assetmanagerd.storage.file.FileModes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -55,7 +55,7 @@ final class StoreRepair {
   private final LeaderJobs leader;
   private final Supplier<StorageBackend> backend;
   private final BlobStore store;
-  private final LocalCopies copies;
+  private final RemoteAssetSources copies;
   private final String nodeId;
   private final Duration reservation;
   private final Duration timeout;
@@ -71,7 +71,7 @@ final class StoreRepair {
       LeaderJobs leader,
       Supplier<StorageBackend> backend,
       BlobStore store,
-      LocalCopies copies,
+      RemoteAssetSources copies,
       String nodeId,
       Duration reservation,
       Duration timeout) {
@@ -113,11 +113,11 @@ final class StoreRepair {
    * @param assets all assets of the blob, at least one
    * @throws BlobStoreUnavailableException if they cannot be staged for the store
    */
-  Replacement fetch(List<Asset> assets) throws BlobStoreUnavailableException {
+  BlobReplacement fetch(List<Asset> assets) throws BlobStoreUnavailableException {
     Sha256 digest = new Sha256(assets.get(0).getChecksum());
 
     if (copies.cache().isEmpty()) {
-      return Replacement.none("the nodes have no caches");
+      return BlobReplacement.none("the nodes have no caches");
     }
     try {
       boolean secret =
@@ -126,19 +126,20 @@ final class StoreRepair {
     } catch (BlobStoreUnavailableException e) {
       throw e;
     } catch (IOException e) {
-      return Replacement.none(e.toString());
+      return BlobReplacement.none(e.toString());
     }
   }
 
-  private Replacement fetch(LocalBlobs cache, Sha256 digest, long sizeBytes, boolean secret)
+  private BlobReplacement fetch(LocalBlobs cache, Sha256 digest, long sizeBytes, boolean secret)
       throws IOException {
     // This node's copy may be damaged, too. Then another node's copy replaces it.
     var unused = cache.verify(digest);
-    WantedBlob wanted =
-        new WantedBlob(digest, sizeBytes, copies.peers().apply(digest), List::of, "", null, secret);
-    Spool spool = null;
+    BlobFetchRequest wanted =
+        new BlobFetchRequest(
+            digest, sizeBytes, copies.peers().apply(digest), List::of, "", null, secret);
+    UploadSpool spool = null;
     try (LocalBlob copy = cache.hold(wanted, timeout)) {
-      spool = Spool.open(store, nodeId, sizeBytes, Runnable::run);
+      spool = UploadSpool.open(store, nodeId, sizeBytes, Runnable::run);
       SpooledFile staged = copy(copy.path(), spool);
       if (staged.digest().equals(digest) && staged.sizeBytes() == sizeBytes) {
         if (secret) {
@@ -146,7 +147,7 @@ final class StoreRepair {
               .steps()
               .runAction("chmod", () -> FileModes.setPermissions(staged.path(), FileModes.SECRET));
         }
-        Replacement found = Replacement.of(staged.path(), spool);
+        BlobReplacement found = BlobReplacement.of(staged.path(), spool);
         spool = null;
         return found;
       }
@@ -171,7 +172,7 @@ final class StoreRepair {
       return false; // deleted or stored again since; the next round checks it
     }
     recordMissing(term, available(assets));
-    try (Replacement replacement = fetch(assets)) {
+    try (BlobReplacement replacement = fetch(assets)) {
       return put(term, location, assets, replacement);
     }
   }
@@ -184,7 +185,7 @@ final class StoreRepair {
    * @param wrong the store's information on the blob before it was read
    * @return whether the right bytes are there now
    */
-  boolean exchange(long term, BlobStat wrong, Replacement replacement) throws IOException {
+  boolean exchange(long term, BlobStat wrong, BlobReplacement replacement) throws IOException {
     String location = wrong.location();
     registry.awaitLinearizable();
     requireLeading(term);
@@ -196,7 +197,7 @@ final class StoreRepair {
     List<String> noted = available(assets);
     recordMissing(term, noted);
     requireLeading(term);
-    if (isReserved(location) || !makeRoom(wrong, assets)) {
+    if (isReserved(location) || !clearLocation(wrong, assets)) {
       recordFound(term, noted);
       return false;
     }
@@ -204,28 +205,28 @@ final class StoreRepair {
   }
 
   /** Returns false if somebody has stored the blob again. */
-  private boolean makeRoom(BlobStat wrong, List<Asset> assets) throws IOException {
-    if (!store.canSetAside()) {
+  private boolean clearLocation(BlobStat wrong, List<Asset> assets) throws IOException {
+    if (!store.canQuarantine()) {
       return true; // it stays until the right bytes replace it
     }
-    if (!store.setAside(wrong) && store.stat(wrong.location()).isPresent()) {
+    if (!store.quarantine(wrong) && store.stat(wrong.location()).isPresent()) {
       return false;
     }
-    log.error("damaged blob {} of assets {} is set aside", wrong.location(), ids(assets));
+    log.error("damaged blob {} of assets {} is quarantined", wrong.location(), ids(assets));
     return true;
   }
 
   /** Whether a damaged blob without another copy needs no further action. */
   boolean isSettled(List<Asset> assets) {
-    return available(assets).isEmpty() && !store.canSetAside();
+    return available(assets).isEmpty() && !store.canQuarantine();
   }
 
-  private boolean put(long term, String location, List<Asset> assets, Replacement replacement)
+  private boolean put(long term, String location, List<Asset> assets, BlobReplacement replacement)
       throws IOException {
     Asset asset = assets.get(0);
-    if (replacement.isThere() && PathFiles.isPath(location)) {
+    if (replacement.isThere() && FilesRegisteredByPath.isPath(location)) {
       requireLeading(term);
-      PathFiles.restore(store, replacement.staged().get(), asset);
+      FilesRegisteredByPath.restore(store, replacement.staged().get(), asset);
       log.info("file {} is restored", location);
     } else if (replacement.isThere()) {
       Sha256 digest = new Sha256(asset.getChecksum());
@@ -248,7 +249,7 @@ final class StoreRepair {
   /** Somebody may have uploaded the blob while this node looked for a copy. */
   private boolean isThere(Asset asset) throws IOException {
     return store.has(asset.getLocation(), asset.getSizeBytes())
-        && PathFiles.checksum(store, asset.getLocation()).equals(asset.getChecksum());
+        && FilesRegisteredByPath.checksum(store, asset.getLocation()).equals(asset.getChecksum());
   }
 
   private static List<Asset> withChecksum(List<Asset> assets, String checksum) {
@@ -281,7 +282,7 @@ final class StoreRepair {
     return registry.readLocal(view -> view.blobs().isReserved(backend.get(), location));
   }
 
-  private static SpooledFile copy(Path from, Spool to) throws IOException {
+  private static SpooledFile copy(Path from, UploadSpool to) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(BUFFER_BYTES);
     try (FileChannel file = FileChannel.open(from, StandardOpenOption.READ)) {
       while (file.read(buffer) >= 0) {

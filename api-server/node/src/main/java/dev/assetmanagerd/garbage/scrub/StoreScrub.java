@@ -3,10 +3,10 @@ package dev.assetmanagerd.garbage.scrub;
 import com.google.common.collect.Multimaps;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.PathFiles;
-import dev.assetmanagerd.asset.RecordedDigests;
-import dev.assetmanagerd.call.RegistryAccess;
-import dev.assetmanagerd.garbage.scrub.ScrubBrake.DistrustedException;
+import dev.assetmanagerd.asset.FilesRegisteredByPath;
+import dev.assetmanagerd.asset.RegistrySparseDigests;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.garbage.scrub.ScrubCircuitBreaker.DistrustedException;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.storage.blob.BlobReader;
@@ -15,8 +15,8 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
-import dev.assetmanagerd.storage.scrub.ScrubRate;
-import dev.assetmanagerd.storage.scrub.ScrubStart;
+import dev.assetmanagerd.storage.scrub.ScrubRateLimiter;
+import dev.assetmanagerd.storage.scrub.ScrubStartPosition;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -33,13 +33,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Verifies the blobs of all assets in the store on the leader, each once per round; see {@link
- * StoreReading}.
+ * StoredBlobVerifier}.
  *
  * <p>Damaged blobs are set aside, so that nobody gets them, and restored from another copy; see
- * {@link StoreRepair}. The {@link ScrubBrake} ends a round in which this node itself seems to read
- * wrong bytes. The node proves that it still leads before it changes the store. If it is then
- * paused and replaced, it cannot set aside a blob that the next leader has restored, because that
- * blob has another time. An unreadable blob is reported, and does not end the round. For one
+ * {@link StoreRepair}. The {@link ScrubCircuitBreaker} ends a round in which this node itself seems
+ * to read wrong bytes. The node proves that it still leads before it changes the store. If it is
+ * then paused and replaced, it cannot set aside a blob that the next leader has restored, because
+ * that blob has another time. An unreadable blob is reported, and does not end the round. For one
  * thread.
  */
 final class StoreScrub implements LeaderJob {
@@ -51,7 +51,7 @@ final class StoreScrub implements LeaderJob {
   private final LeaderJobs leader;
   private final Supplier<StorageBackend> backend;
   private final BlobReader reader;
-  private final StoreReading reading;
+  private final StoredBlobVerifier reading;
   private final StoreRepair repair;
   private final ScrubCounters counters;
   private final InstantSource clock;
@@ -60,7 +60,7 @@ final class StoreScrub implements LeaderJob {
   /** Locations whose blob is damaged, unreadable or missing. */
   private final Set<String> bad = new HashSet<>();
 
-  private ScrubBrake brake = new ScrubBrake();
+  private ScrubCircuitBreaker brake = new ScrubCircuitBreaker();
 
   /**
    * @param backend the backend that assets in the configured store are recorded with
@@ -73,7 +73,7 @@ final class StoreScrub implements LeaderJob {
       Supplier<StorageBackend> backend,
       BlobReader reader,
       StoreRepair repair,
-      ScrubRate rate,
+      ScrubRateLimiter rate,
       ScrubCounters counters,
       InstantSource clock,
       Duration interval) {
@@ -81,7 +81,8 @@ final class StoreScrub implements LeaderJob {
     this.leader = leader;
     this.backend = backend;
     this.reader = reader;
-    this.reading = new StoreReading(reader, new RecordedDigests(registry), rate, counters);
+    this.reading =
+        new StoredBlobVerifier(reader, new RegistrySparseDigests(registry), rate, counters);
     this.repair = repair;
     this.counters = counters;
     this.clock = clock;
@@ -91,8 +92,8 @@ final class StoreScrub implements LeaderJob {
   /** Runs one round. Throws a {@link CancellationException} if the term ends. */
   @Override
   public void run(long term) {
-    brake = new ScrubBrake();
-    String digits = ScrubStart.at(clock.millis(), interval);
+    brake = new ScrubCircuitBreaker();
+    String digits = ScrubStartPosition.at(clock.millis(), interval);
     String start = digits.substring(0, 2) + "/" + digits;
     try {
       walk(term, start, "");
@@ -105,7 +106,7 @@ final class StoreScrub implements LeaderJob {
       log.error(
           "SCRUBBING OF THE STORE HAS STOPPED for this round: {}. This node may be reading wrong"
               + " bytes: check its memory, network and mount first. No more blobs"
-              + " are set aside",
+              + " are quarantined",
           e.getMessage());
       return;
     }
@@ -237,14 +238,14 @@ final class StoreScrub implements LeaderJob {
     markBad(location, true);
     counters.corrupt.increment();
     log.error("blob {} is damaged: it does not have the size or checksum of its assets", location);
-    if (PathFiles.isPath(location)) {
+    if (FilesRegisteredByPath.isPath(location)) {
       if (StoreRepair.errors(assets).size() < assets.size()) {
         brake.found(false);
         repair.changed(term, stat, assets);
       }
       return;
     }
-    try (Replacement replacement = repair.fetch(assets)) {
+    try (BlobReplacement replacement = repair.fetch(assets)) {
       if (!replacement.isThere() && repair.isSettled(assets)) {
         // Known from an earlier round, so it is no sign that this node reads wrong bytes.
         log.error("damaged blob {} stays in place: {}", location, replacement.reason());
@@ -261,10 +262,10 @@ final class StoreScrub implements LeaderJob {
     String location = stat.location();
     markBad(location, true);
     log.error("blob {} cannot be read: {}", location, failure.toString());
-    if (!isDiskError(failure) || PathFiles.isPath(location)) {
+    if (!isDiskError(failure) || FilesRegisteredByPath.isPath(location)) {
       return;
     }
-    try (Replacement replacement = repair.fetch(assets)) {
+    try (BlobReplacement replacement = repair.fetch(assets)) {
       if (replacement.isThere()) {
         brake.found(true);
         exchange(term, stat, replacement);
@@ -278,7 +279,7 @@ final class StoreScrub implements LeaderJob {
             && DiskFailure.of(cause) == DiskFailure.IO_ERROR);
   }
 
-  private void exchange(long term, BlobStat stat, Replacement replacement) throws IOException {
+  private void exchange(long term, BlobStat stat, BlobReplacement replacement) throws IOException {
     if (repair.exchange(term, stat, replacement)) {
       counters.repaired.increment();
       markBad(stat.location(), false);

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.Any;
 import com.google.rpc.BadRequest;
-import dev.assetmanagerd.call.ApiErrors;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.cluster.FakeNode;
 import dev.assetmanagerd.garbage.v1.ExplainAssetRequest;
 import dev.assetmanagerd.garbage.v1.ExplainAssetResponse;
@@ -16,7 +16,7 @@ import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc.GarbageServiceBlockingStu
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.raft.PeerSpec;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
@@ -62,15 +62,16 @@ class LeaderForwardingTest {
   private final Garbage secondService = new Garbage("n2");
   private Server firstServer;
   private Server secondServer;
-  private NodeLinks firstLinks;
-  private NodeLinks secondLinks;
+  private NodeConnections firstLinks;
+  private NodeConnections secondLinks;
   private ManagedChannel channel;
 
   @BeforeEach
   void start() throws IOException {
-    secondLinks = new NodeLinks(List.of(peer("n1", 1)), ChannelSecurity.PLAIN);
+    secondLinks = new NodeConnections(List.of(peer("n1", 1)), ConnectionSecurity.PLAIN);
     secondServer = serve(new LeaderForwarding("n2", second, secondLinks), secondService);
-    firstLinks = new NodeLinks(List.of(peer("n2", secondServer.getPort())), ChannelSecurity.PLAIN);
+    firstLinks =
+        new NodeConnections(List.of(peer("n2", secondServer.getPort())), ConnectionSecurity.PLAIN);
     firstServer = serve(new LeaderForwarding("n1", first, firstLinks), firstService);
     channel =
         NettyChannelBuilder.forAddress("127.0.0.1", firstServer.getPort()).usePlaintext().build();

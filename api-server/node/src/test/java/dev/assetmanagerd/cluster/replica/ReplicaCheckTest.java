@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.cluster.FakeNode;
 import dev.assetmanagerd.cluster.LateNode;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
 import dev.assetmanagerd.cluster.v1.CheckedReplica;
@@ -16,7 +16,7 @@ import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.raft.Member;
 import dev.assetmanagerd.raft.PeerSpec;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Server;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
@@ -42,7 +42,7 @@ class ReplicaCheckTest {
   private final List<ReplicaCheck> checks = new ArrayList<>();
   private final List<PeerSpec> members = new ArrayList<>();
   private final List<Server> servers = new ArrayList<>();
-  private final List<NodeLinks> links = new ArrayList<>();
+  private final List<NodeConnections> links = new ArrayList<>();
 
   @BeforeEach
   void start() throws IOException {
@@ -61,9 +61,9 @@ class ReplicaCheckTest {
     for (int i = 0; i < nodes.size(); i++) {
       String self = members.get(i).id();
       links.add(
-          new NodeLinks(
+          new NodeConnections(
               members.stream().filter(member -> !member.id().equals(self)).toList(),
-              ChannelSecurity.PLAIN));
+              ConnectionSecurity.PLAIN));
       checks.add(
           new ReplicaCheck(
               self,
@@ -87,7 +87,7 @@ class ReplicaCheckTest {
   @AfterEach
   void stop() {
     leading.close();
-    links.forEach(NodeLinks::close);
+    links.forEach(NodeConnections::close);
     servers.forEach(Server::shutdownNow);
   }
 

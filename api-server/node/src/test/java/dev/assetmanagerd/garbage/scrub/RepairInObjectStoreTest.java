@@ -1,24 +1,24 @@
 package dev.assetmanagerd.garbage.scrub;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.server.ObjectStoreFixture;
+import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
@@ -88,7 +88,7 @@ class RepairInObjectStoreTest {
             .getAsset(GetAssetRequest.newBuilder().setId("a").setEnsureLocal(true).build());
     damage(asset);
 
-    Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()));
+    Scrub scrub = scrub(new RemoteAssetSources(Optional.of(node.cache), Map.of(), of -> List.of()));
     scrub.roundOfStore(TERM);
 
     assertThat(stored(asset)).isEqualTo(right);
@@ -110,7 +110,7 @@ class RepairInObjectStoreTest {
   void withoutACopyTheAssetIsAnErrorUntilTheBytesAreUploadedAgain() throws IOException {
     Asset asset = upload("a");
     damage(asset);
-    Scrub scrub = scrub(LocalCopies.none());
+    Scrub scrub = scrub(RemoteAssetSources.none());
     scrub.roundOfStore(TERM);
     assertThat(status(asset)).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
 
@@ -141,7 +141,7 @@ class RepairInObjectStoreTest {
             .getAsset(GetAssetRequest.newBuilder().setId("a").setEnsureLocal(true).build());
     kind.shared().damage(bucket, asset.getLocation(), bytes(1000, 2));
 
-    Scrub scrub = scrub(new LocalCopies(Optional.of(node.cache), Map.of(), of -> List.of()));
+    Scrub scrub = scrub(new RemoteAssetSources(Optional.of(node.cache), Map.of(), of -> List.of()));
     scrub.roundOfStore(TERM);
 
     assertThat(stored(asset)).isEqualTo(bytes(1000, 1));
@@ -161,13 +161,13 @@ class RepairInObjectStoreTest {
   @Test
   void knownDamagedBlobsDoNotEndLaterRounds() throws IOException {
     List<Asset> all = new ArrayList<>();
-    for (int i = 0; i < ScrubBrake.MAX_WITHOUT_COPY + 2; i++) {
+    for (int i = 0; i < ScrubCircuitBreaker.MAX_WITHOUT_COPY + 2; i++) {
       all.add(node.service.upload(kernel("k").setId("k" + i), bytes(1000, i)));
     }
     for (Asset each : all) {
       damage(each);
     }
-    Scrub scrub = scrub(LocalCopies.none());
+    Scrub scrub = scrub(RemoteAssetSources.none());
     scrub.roundOfStore(TERM);
     assertThat(scrub.storeCounters().distrusted.sum()).isEqualTo(1);
 
@@ -180,13 +180,16 @@ class RepairInObjectStoreTest {
     assertThat(all).allMatch(each -> status(each) == AssetStatus.ASSET_STATUS_ERROR);
   }
 
-  private Scrub scrub(LocalCopies copies) {
+  private Scrub scrub(RemoteAssetSources copies) {
     context = new TestContext(node.service.registry);
     context.leader.onLeaderReady(TERM);
     return new Scrub(
         context.node,
         new AssetSettings(
-            StorageBackend.STORAGE_BACKEND_S3, 10L << 30, Duration.ofMinutes(30), ImageCheck.WARN),
+            StorageBackend.STORAGE_BACKEND_S3,
+            10L << 30,
+            Duration.ofMinutes(30),
+            ImageCheckMode.WARN),
         Duration.ofMinutes(10),
         node.store,
         copies,

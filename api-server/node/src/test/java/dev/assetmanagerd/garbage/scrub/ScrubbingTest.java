@@ -1,7 +1,7 @@
 package dev.assetmanagerd.garbage.scrub;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -10,21 +10,21 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.asset.AssetSettings;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.asset.request.ImageCheckMode;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.garbage.DamagedStore;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.image.ImageCheck;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.ReserveBlob;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.bounded.BoundedBlobStore;
-import dev.assetmanagerd.storage.bounded.BoundedSteps;
+import dev.assetmanagerd.storage.bounded.TimeLimitedBlobStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.cache.BlobSource;
@@ -89,10 +89,10 @@ class ScrubbingTest {
             StorageBackend.STORAGE_BACKEND_LOCAL,
             10L << 30,
             Duration.ofMinutes(30),
-            ImageCheck.WARN),
+            ImageCheckMode.WARN),
         Duration.ofMinutes(10),
         seen,
-        new LocalCopies(Optional.of(cache), Map.of(), this::peers),
+        new RemoteAssetSources(Optional.of(cache), Map.of(), this::peers),
         Optional.of(cache),
         1L << 40,
         Duration.ofDays(7));
@@ -121,7 +121,7 @@ class ScrubbingTest {
     assertThat(counters().corrupt.sum()).isZero();
     assertThat(counters().rounds.sum()).isEqualTo(1);
     assertThat(file(second)).hasBinaryContent(bytes(10, 2));
-    assertThat(setAside()).isEmpty();
+    assertThat(quarantine()).isEmpty();
   }
 
   @Test
@@ -135,7 +135,7 @@ class ScrubbingTest {
     assertThat(counters().corrupt.sum()).isEqualTo(1);
     assertThat(counters().repaired.sum()).isEqualTo(1);
     assertThat(counters().unrepaired.get()).isZero();
-    assertThat(setAside()).hasSize(1);
+    assertThat(quarantine()).hasSize(1);
     assertThat(status()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
     assertThat(staged()).isEmpty();
   }
@@ -230,7 +230,7 @@ class ScrubbingTest {
     assertThat(counters().repaired.sum()).isZero();
     assertThat(counters().unrepaired.get()).isEqualTo(1);
     assertThat(status()).isEqualTo(AssetStatus.ASSET_STATUS_ERROR);
-    assertThat(setAside()).hasSize(1);
+    assertThat(quarantine()).hasSize(1);
 
     fillCache();
     scrub.roundOfStore(TERM);
@@ -298,7 +298,7 @@ class ScrubbingTest {
 
     assertThat(counters().distrusted.sum()).isEqualTo(1);
     assertThat(counters().rounds.sum()).isZero();
-    assertThat(setAside()).hasSize(3);
+    assertThat(quarantine()).hasSize(3);
     assertThat(all.stream().filter(of -> Files.exists(file(of)))).hasSize(all.size() - 3);
     assertThat(all.stream().filter(of -> status(of) == AssetStatus.ASSET_STATUS_ERROR)).hasSize(3);
 
@@ -306,7 +306,7 @@ class ScrubbingTest {
       scrub.roundOfStore(TERM);
     }
     long left = all.stream().filter(of -> Files.exists(file(of))).count();
-    assertThat(setAside()).as("all others, round after round").hasSize(all.size() - (int) left);
+    assertThat(quarantine()).as("all others, round after round").hasSize(all.size() - (int) left);
   }
 
   @Test
@@ -321,7 +321,7 @@ class ScrubbingTest {
     assertThat(counters().distrusted.sum()).isEqualTo(1);
     assertThat(counters().repaired.sum()).isEqualTo(8);
     assertThat(counters().unrepaired.get()).isEqualTo(1);
-    assertThat(setAside()).hasSize(8);
+    assertThat(quarantine()).hasSize(8);
   }
 
   @Test
@@ -362,7 +362,7 @@ class ScrubbingTest {
     assertThat(counters().corrupt.sum()).isZero();
     assertThat(file(asset)).exists();
     assertThat(file(second)).exists();
-    assertThat(setAside()).isEmpty();
+    assertThat(quarantine()).isEmpty();
   }
 
   @Test
@@ -374,7 +374,7 @@ class ScrubbingTest {
 
     assertThat(counters().repaired.sum()).isEqualTo(1);
     assertThat(counters().unrepaired.get()).isZero();
-    assertThat(setAside()).hasSize(1);
+    assertThat(quarantine()).hasSize(1);
     assertThat(file(asset)).hasBinaryContent(bytes(SIZE, 1));
     assertThat(status()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
   }
@@ -407,7 +407,7 @@ class ScrubbingTest {
 
     scrub.roundOfStore(TERM);
 
-    assertThat(setAside()).isEmpty();
+    assertThat(quarantine()).isEmpty();
     assertThat(counters().unrepaired.get()).isEqualTo(1);
     assertThat(status()).isEqualTo(AssetStatus.ASSET_STATUS_AVAILABLE);
 
@@ -453,7 +453,7 @@ class ScrubbingTest {
         .isThrownBy(() -> scrub.roundOfStore(TERM));
 
     assertThat(file(asset)).exists();
-    assertThat(setAside()).isEmpty();
+    assertThat(quarantine()).isEmpty();
   }
 
   @Test
@@ -472,11 +472,11 @@ class ScrubbingTest {
 
   /** Runs a task on a store with bounded steps, as a node uses for a directory. */
   private void onBoundedStore(Runnable task) {
-    BoundedSteps steps =
-        new BoundedSteps("blob directory", 2, Duration.ofSeconds(30), System::nanoTime);
+    TimeLimitedIoRunner steps =
+        new TimeLimitedIoRunner("blob directory", 2, Duration.ofSeconds(30), System::nanoTime);
     try (steps) {
       context.close();
-      scrub = scrub(new BoundedBlobStore(store, service.blobs.parts(), steps));
+      scrub = scrub(new TimeLimitedBlobStore(store, service.blobs.parts(), steps));
       task.run();
     }
   }
@@ -502,7 +502,7 @@ class ScrubbingTest {
     return service.blobDirectory.resolve(of.getLocation());
   }
 
-  private List<Path> setAside() throws IOException {
+  private List<Path> quarantine() throws IOException {
     return files(service.blobDirectory.resolve(".quarantine"));
   }
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
@@ -15,10 +15,10 @@ import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
+import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.PinnedBlobs;
-import dev.assetmanagerd.storage.cache.WantedBlob;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
@@ -61,7 +61,7 @@ class PeerBlobsTest {
   private final CountDownLatch asked = new CountDownLatch(1);
   private volatile Optional<CachedBlobStreams> streams = Optional.empty();
   private Server server;
-  private NodeLinks links;
+  private NodeConnections links;
   private PeerBlobs peers;
   private Sha256 digest;
 
@@ -75,9 +75,9 @@ class PeerBlobsTest {
             .build()
             .start();
     links =
-        new NodeLinks(
+        new NodeConnections(
             List.of(new PeerSpec("n2", "127.0.0.1:1", "127.0.0.1:" + server.getPort())),
-            ChannelSecurity.PLAIN);
+            ConnectionSecurity.PLAIN);
     peers = new PeerBlobs(links, nanos::get);
   }
 
@@ -153,7 +153,9 @@ class PeerBlobsTest {
             BlobCacheOptions.of(directory, 2L * SIZE, 1, Duration.ofSeconds(30)),
             PinnedBlobs.NONE,
             Clock.systemUTC());
-    cache.hold(new WantedBlob(digest, SIZE, List.of(new Store())), Duration.ofSeconds(30)).close();
+    cache
+        .hold(new BlobFetchRequest(digest, SIZE, List.of(new Store())), Duration.ofSeconds(30))
+        .close();
     return cache;
   }
 

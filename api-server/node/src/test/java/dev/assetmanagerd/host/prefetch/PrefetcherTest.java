@@ -5,20 +5,21 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
-import dev.assetmanagerd.cluster.peer.NodeLinks;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
-import dev.assetmanagerd.host.prepare.CopiesAhead;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
 import dev.assetmanagerd.prefetch.v1.Host;
-import dev.assetmanagerd.prepare.RegistryContent;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.prepare.ReadyCopyAssetLookup;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.settings.PrefetchOptions;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.tls.ChannelSecurity;
+import dev.assetmanagerd.tls.ConnectionSecurity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -54,18 +55,19 @@ class PrefetcherTest {
         new AssetFiles(
             StorageBackend.STORAGE_BACKEND_NFS,
             service.blobs,
-            new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of()));
+            new RemoteAssetSources(Optional.of(cache), Map.of(), digest -> List.of()));
     RegistryAccess registry = new RegistryAccess(service.registry, PATIENCE, Runnable::run);
     prefetcher =
         new Prefetcher(
             "n1",
             files,
-            new CopiesAhead(
+            new ReadyCopyPolicy(
                 Optional.empty(),
                 files,
-                new RegistryContent(registry),
+                new ReadyCopyAssetLookup(registry),
                 ServiceFixture.config(Map.of()).prepare()),
-            new PeerBlobs(new NodeLinks(List.of(), ChannelSecurity.PLAIN), System::nanoTime)
+            new PeerBlobs(
+                    new NodeConnections(List.of(), ConnectionSecurity.PLAIN), System::nanoTime)
                 ::arrivingAt,
             (set, host) -> Map.of(),
             new PrefetchOptions(Map.of(), bytesPerSecond, maxBytes, Duration.ofHours(1), true),

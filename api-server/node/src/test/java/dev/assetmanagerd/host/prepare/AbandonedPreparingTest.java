@@ -1,8 +1,8 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.header;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.header;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -14,10 +14,10 @@ import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobCacheOptions;
@@ -72,7 +72,7 @@ class AbandonedPreparingTest {
             directory,
             Map.of("STORAGE_BACKEND", "nfs", "NFS_PATH", "/nfs"),
             SharedDirectoryBlobStore.open(directory.resolve("nfs"), "n1"),
-            new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of(new Slow())),
+            new RemoteAssetSources(Optional.of(cache), Map.of(), digest -> List.of(new Slow())),
             transfers -> transfers);
     service.upload(rootfs("r").setId("r"), BYTES);
   }

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -14,10 +14,10 @@ import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.PurgeDeletedAssetsRequest;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.storage.cache.BlobCache;
@@ -230,7 +230,7 @@ class HostDiskTest {
                 "MAX_ASSET_SIZE", "104857600",
                 "UNDELETE_WINDOW", "1h"),
             SharedDirectoryBlobStore.open(temp.resolve("blobs"), "n1"),
-            new LocalCopies(Optional.of(cache), Map.of(), digest -> List.of()),
+            new RemoteAssetSources(Optional.of(cache), Map.of(), digest -> List.of()),
             transfers -> transfers);
     opened.push(service);
   }

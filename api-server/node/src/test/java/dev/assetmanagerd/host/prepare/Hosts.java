@@ -7,7 +7,7 @@ import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.LocateAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchAssetRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

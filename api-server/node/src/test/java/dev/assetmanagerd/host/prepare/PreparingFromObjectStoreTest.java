@@ -1,7 +1,7 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,7 +11,7 @@ import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.server.ObjectStoreFixture;
+import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import java.io.IOException;
 import java.net.URI;

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -17,18 +17,18 @@ import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.lease.WorkingLeases;
-import dev.assetmanagerd.manifest.HostFacts;
-import dev.assetmanagerd.prepare.RegistryAssets;
-import dev.assetmanagerd.prepare.RegistryContent;
+import dev.assetmanagerd.lease.InternalReadLeases;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.prepare.ReadyCopyAssetLookup;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -203,10 +203,13 @@ class PreparingTest {
 
   @Test
   void ownHostIsRecognisedByItsAddress() throws Exception {
-    assertThat(OwnHost.contains(new InetSocketAddress(InetAddress.getLoopbackAddress(), 1)))
+    assertThat(
+            LocalCallerCheck.contains(new InetSocketAddress(InetAddress.getLoopbackAddress(), 1)))
         .isTrue();
-    assertThat(OwnHost.contains(address(192, 0, 2, 1))).as("an address of nobody").isFalse();
-    assertThat(OwnHost.contains(null)).as("a transport that does not say").isFalse();
+    assertThat(LocalCallerCheck.contains(address(192, 0, 2, 1)))
+        .as("an address of nobody")
+        .isFalse();
+    assertThat(LocalCallerCheck.contains(null)).as("a transport that does not say").isFalse();
   }
 
   @Test
@@ -256,17 +259,18 @@ class PreparingTest {
         .contains("PREPARE_OWNER");
   }
 
-  private Preparation preparation(boolean remoteCallers) {
+  private AssetPreparer preparation(boolean remoteCallers) {
     RegistryAccess registry =
         new RegistryAccess(service.registry, Duration.ofSeconds(5), Runnable::run);
     NodeConfig config =
         ServiceFixture.config(Map.of("PREPARE_REMOTE_CALLERS", String.valueOf(remoteCallers)));
     AssetFiles files =
-        new AssetFiles(StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, LocalCopies.none());
-    return new Preparation(
-        new RegistryAssets(
+        new AssetFiles(
+            StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, RemoteAssetSources.none());
+    return new AssetPreparer(
+        new RegistryAssetResolver(
             registry,
-            new WorkingLeases(registry, timer, "prepare:test:", Duration.ofSeconds(60)),
+            new InternalReadLeases(registry, timer, "prepare:test:", Duration.ofSeconds(60)),
             config.leases(),
             config.garbage().maxAge(),
             service.blobs,
@@ -274,11 +278,12 @@ class PreparingTest {
             Clock.systemUTC()),
         files,
         Runnable::run,
-        new Placement(List.of(service.vmRoot), Clock.systemUTC()),
-        new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
+        new FilePlacer(List.of(service.vmRoot), Clock.systemUTC()),
+        new ReadyCopyPolicy(
+            Optional.empty(), files, new ReadyCopyAssetLookup(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
-        HostFacts.ofThisHost(Map.of()),
+        HostProperties.ofThisHost(Map.of()),
         FailPoints.off());
   }
 

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.header;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.header;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -12,8 +12,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
-import dev.assetmanagerd.prepare.RootfsCompanion;
-import dev.assetmanagerd.server.ServiceFixture;
+import dev.assetmanagerd.prepare.RootfsSidecarFinder;
+import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.place.PlacementMethod;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -163,7 +163,7 @@ class PreparingWithHeadersTest {
   @Test
   void tooLargeMetadataIsRefused() {
     service.plant("images/a.ext4", bytes(200, 5));
-    service.plant("images/a.ext4.metadata.json", new byte[RootfsCompanion.MAX_BYTES + 1]);
+    service.plant("images/a.ext4.metadata.json", new byte[RootfsSidecarFinder.MAX_BYTES + 1]);
     register("a", "images/a.ext4");
 
     StatusRuntimeException failure = failureOf(new Metadata(), "a", "k");

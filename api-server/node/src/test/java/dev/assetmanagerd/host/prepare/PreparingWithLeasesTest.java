@@ -1,10 +1,10 @@
 package dev.assetmanagerd.host.prepare;
 
-import static dev.assetmanagerd.server.ServiceFixture.bytes;
-import static dev.assetmanagerd.server.ServiceFixture.fields;
-import static dev.assetmanagerd.server.ServiceFixture.header;
-import static dev.assetmanagerd.server.ServiceFixture.kernel;
-import static dev.assetmanagerd.server.ServiceFixture.rootfs;
+import static dev.assetmanagerd.server.node.ServiceFixture.bytes;
+import static dev.assetmanagerd.server.node.ServiceFixture.fields;
+import static dev.assetmanagerd.server.node.ServiceFixture.header;
+import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
+import static dev.assetmanagerd.server.node.ServiceFixture.rootfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -18,24 +18,24 @@ import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.RegistryAccess;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.host.files.AssetFiles;
-import dev.assetmanagerd.host.files.LocalCopies;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
-import dev.assetmanagerd.lease.WorkingLeases;
+import dev.assetmanagerd.lease.InternalReadLeases;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.ListLeasesRequest;
 import dev.assetmanagerd.lease.v1.OpenSessionRequest;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.manifest.HostFacts;
-import dev.assetmanagerd.prepare.RegistryAssets;
-import dev.assetmanagerd.prepare.RegistryContent;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.prepare.ReadyCopyAssetLookup;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.server.ServiceFixture;
-import dev.assetmanagerd.storage.place.FileAccess;
-import dev.assetmanagerd.storage.place.Placement;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.place.FileOwnerAndMode;
+import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -181,7 +181,7 @@ class PreparingWithLeasesTest {
 
   @Test
   void callThatWaitsLongForItsDirectoryHoldsLeasesMeanwhile() throws Exception {
-    Placement placement = new Placement(List.of(service.vmRoot), Clock.systemUTC());
+    FilePlacer placement = new FilePlacer(List.of(service.vmRoot), Clock.systemUTC());
     Files.writeString(Files.createDirectories(target).resolve("busy"), "old");
     CompletableFuture<Boolean> busy = new CompletableFuture<>();
     CompletableFuture<Boolean> goOn = new CompletableFuture<>();
@@ -194,10 +194,10 @@ class PreparingWithLeasesTest {
                 placement.place(
                     target,
                     List.of(replacement),
-                    FileAccess.DEFAULT,
+                    FileOwnerAndMode.DEFAULT,
                     () -> busy.complete(true) && goOn.join()));
     busy.join();
-    Preparation preparation = preparation(FailPoints.off(), Duration.ofMinutes(1), placement);
+    AssetPreparer preparation = preparation(FailPoints.off(), Duration.ofMinutes(1), placement);
 
     Future<?> waiting = callers.submit(() -> preparation.prepare(scope(new Metadata()), request()));
 
@@ -405,21 +405,23 @@ class PreparingWithLeasesTest {
     return Objects.requireNonNull(result.get());
   }
 
-  private Preparation preparation(FailPoints failPoints, Duration workingTtl) {
+  private AssetPreparer preparation(FailPoints failPoints, Duration workingTtl) {
     return preparation(
-        failPoints, workingTtl, new Placement(List.of(service.vmRoot), Clock.systemUTC()));
+        failPoints, workingTtl, new FilePlacer(List.of(service.vmRoot), Clock.systemUTC()));
   }
 
-  private Preparation preparation(FailPoints failPoints, Duration workingTtl, Placement placement) {
+  private AssetPreparer preparation(
+      FailPoints failPoints, Duration workingTtl, FilePlacer placement) {
     RegistryAccess registry =
         new RegistryAccess(service.registry, Duration.ofSeconds(5), Runnable::run);
     NodeConfig config = ServiceFixture.config(Map.of("PREPARE_REMOTE_CALLERS", "true"));
     AssetFiles files =
-        new AssetFiles(StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, LocalCopies.none());
-    return new Preparation(
-        new RegistryAssets(
+        new AssetFiles(
+            StorageBackend.STORAGE_BACKEND_LOCAL, service.blobs, RemoteAssetSources.none());
+    return new AssetPreparer(
+        new RegistryAssetResolver(
             registry,
-            new WorkingLeases(registry, timer, "prepare:test:", workingTtl),
+            new InternalReadLeases(registry, timer, "prepare:test:", workingTtl),
             config.leases(),
             config.garbage().maxAge(),
             service.blobs,
@@ -428,10 +430,11 @@ class PreparingWithLeasesTest {
         files,
         Runnable::run,
         placement,
-        new CopiesAhead(Optional.empty(), files, new RegistryContent(registry), config.prepare()),
+        new ReadyCopyPolicy(
+            Optional.empty(), files, new ReadyCopyAssetLookup(registry), config.prepare()),
         SignatureCheck.none(),
         config.prepare(),
-        HostFacts.ofThisHost(Map.of()),
+        HostProperties.ofThisHost(Map.of()),
         failPoints);
   }
 

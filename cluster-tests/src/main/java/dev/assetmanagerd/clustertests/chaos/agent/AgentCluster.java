@@ -7,7 +7,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
+import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
@@ -34,7 +34,7 @@ record AgentCluster(
     Path directory,
     TestCluster nodes,
     AgentProcess agent,
-    Pace pace,
+    MachineSlowdown pace,
     Map<String, String> checksums,
     VmLeases leases)
     implements AutoCloseable {
@@ -47,7 +47,7 @@ record AgentCluster(
   static AgentCluster start(int size, Path directory) throws IOException, CallFailedException {
     TestCluster nodes = TestCluster.start(ClusterOptions.of(size, directory));
     try {
-      Pace pace = Pace.of(nodes.firstStart());
+      MachineSlowdown pace = MachineSlowdown.of(nodes.firstStart());
       Map<String, String> checksums = new HashMap<>();
       for (AssetType type : List.of(AssetType.ASSET_TYPE_KERNEL, AssetType.ASSET_TYPE_ROOTFS)) {
         RandomContent content = new RandomContent(type.getNumber(), 1 << 20);
@@ -55,7 +55,7 @@ record AgentCluster(
             UploadAssetMetadata.newBuilder()
                 .setName("image-" + type.getNumber())
                 .setType(type)
-                .putAllLabels(Vms.IMAGE_LABELS)
+                .putAllLabels(VmLifecycleLoad.IMAGE_LABELS)
                 .build();
         String id =
             Uploads.overGrpc(
@@ -75,8 +75,9 @@ record AgentCluster(
     }
   }
 
-  Vms newVms() {
-    return new Vms(new MetaldClient(agent.uri(), pace), leases, nodes.jailerDirectory(), checksums);
+  VmLifecycleLoad newVms() {
+    return new VmLifecycleLoad(
+        new MetaldClient(agent.uri(), pace), leases, nodes.jailerDirectory(), checksums);
   }
 
   /** Waits until the agent has reported, and returns its node. */

@@ -8,7 +8,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.chaos.nemesis.PowerDisk;
+import dev.assetmanagerd.clustertests.chaos.nemesis.PowerLossDisk;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.FreePorts;
@@ -131,7 +131,7 @@ public final class AgentProcess implements AutoCloseable {
   }
 
   /** Kills the agent while its disk loses all unflushed data. It starts when the disk is back. */
-  void cutPower(PowerDisk disk) {
+  void cutPower(PowerLossDisk disk) {
     ProcessHandle agent = awaitProcess();
     Path status = Path.of("/proc/" + agent.pid() + "/status");
     Shell.run(List.of("sh", "-c", "kill -STOP " + supervisor.pid() + " " + agent.pid()));

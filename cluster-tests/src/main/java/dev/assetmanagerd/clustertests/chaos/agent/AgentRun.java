@@ -38,7 +38,7 @@ final class AgentRun {
 
   private final AgentCluster cluster;
   private final TestCluster nodes;
-  private final Vms vms;
+  private final VmLifecycleLoad vms;
   private final List<Verdict> verdicts = new ArrayList<>();
   private Predicate<Failure> mayFail = failure -> false;
 

@@ -31,7 +31,7 @@ final class BrokenPromises {
     } catch (BrokenPromise e) {
       note(e.check, story + "\n" + e.getMessage());
     } catch (StatusRuntimeException e) {
-      note(PauseRun.CAREFUL, story + "\n" + e);
+      note(SaveRun.CAREFUL, story + "\n" + e);
     } catch (Exception e) {
       note("the run itself", story + "\n" + Throwables.getStackTraceAsString(e));
     }

@@ -17,19 +17,19 @@ final class CarelessCaller {
   private static final int STATE = 1;
   private static final int DISK = 2;
 
-  private final PauseGround ground;
+  private final SaveRunContext ground;
   private final CheckedVm vm;
   private final Random random;
 
-  CarelessCaller(PauseGround ground, CheckedVm vm, Random random) {
+  CarelessCaller(SaveRunContext ground, CheckedVm vm, Random random) {
     this.ground = ground;
     this.vm = vm;
     this.random = random;
   }
 
   /** Makes the mistake once or twice, and then mostly a diff as if nothing had happened. */
-  void make(Mistake mistake) throws IOException {
-    if (mistake == Mistake.FORGETS_SOURCE || random.nextInt(4) == 0) {
+  void make(CallerMistake mistake) throws IOException {
+    if (mistake == CallerMistake.FORGETS_SOURCE || random.nextInt(4) == 0) {
       resumeAnew();
     }
     for (int left = random.nextInt(4) == 0 ? 2 : 1; left > 0; left--) {
@@ -49,7 +49,7 @@ final class CarelessCaller {
     vm.move();
   }
 
-  private Answer answerTo(Mistake mistake) throws IOException {
+  private Answer answerTo(CallerMistake mistake) throws IOException {
     boolean diff = random.nextBoolean();
     return switch (mistake) {
       case FORGETS_DIFF -> spoil(true, request -> request.getFilesBuilder(MEMORY).clearDiff());
@@ -112,7 +112,7 @@ final class CarelessCaller {
     if (!vm.good().id().equals(request.getId())) {
       vm.excuseDiffs();
     }
-    return answer.allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
+    return answer.allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
   }
 
   private Answer offerWithTakenId(PublishSnapshotRequest.Builder request) throws IOException {
@@ -120,21 +120,21 @@ final class CarelessCaller {
     vm.excuseDiffs();
     return lose(vm.host(), request.setId(vm.good().id()))
         .allow(
-            PauseRun.BY_NAME, Code.ALREADY_EXISTS, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
+            SaveRun.BY_NAME, Code.ALREADY_EXISTS, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
   }
 
   /** Publishes a snapshot that must not become durable, and returns its error. */
-  private Answer lose(PauseHost host, PublishSnapshotRequest.Builder request) throws IOException {
+  private Answer lose(SaveHost host, PublishSnapshotRequest.Builder request) throws IOException {
     Answer answer = outcome(host, request.getId(), host.publish(request));
     if (answer.isAccepted()) {
-      throw new BrokenPromise(PauseRun.KEPT, request.getId() + " has replaced " + vm.good().id());
+      throw new BrokenPromise(SaveRun.KEPT, request.getId() + " has replaced " + vm.good().id());
     }
     vm.checkFrom(host);
     return answer;
   }
 
   /** Without the cluster, an agent accepts a publish that only its upload shows to be wrong. */
-  private static Answer outcome(PauseHost host, String id, Answer published) {
+  private static Answer outcome(SaveHost host, String id, Answer published) {
     if (!published.isAccepted()) {
       return published;
     }
@@ -146,11 +146,11 @@ final class CarelessCaller {
   }
 
   /** A guest that races another, with its pause. */
-  private record Rival(PauseHost host, Guest guest, PublishSnapshotRequest.Builder request) {}
+  private record Rival(SaveHost host, Guest guest, PublishSnapshotRequest.Builder request) {}
 
   private Answer race(boolean diff) throws IOException {
     vm.recover();
-    PauseHost other = ground.otherThan(vm.host());
+    SaveHost other = ground.otherThan(vm.host());
     Guest copy = vm.copyOn(other);
     Rival first = new Rival(vm.host(), vm.guest(), vm.runAndSave(vm.guest(), diff));
     Rival second = new Rival(other, copy, vm.runAndSave(copy, false));
@@ -161,13 +161,13 @@ final class CarelessCaller {
     Answer ofSecond = second.host().publish(second.request());
     ofFirst =
         outcome(first.host(), first.request().getId(), ofFirst)
-            .allow(PauseRun.BY_NAME, Code.ABORTED, Code.ALREADY_EXISTS);
+            .allow(SaveRun.BY_NAME, Code.ABORTED, Code.ALREADY_EXISTS);
     ofSecond =
         outcome(second.host(), second.request().getId(), ofSecond)
-            .allow(PauseRun.BY_NAME, Code.ABORTED, Code.ALREADY_EXISTS);
+            .allow(SaveRun.BY_NAME, Code.ABORTED, Code.ALREADY_EXISTS);
     if (ofFirst.isAccepted() == ofSecond.isAccepted()) {
       throw new BrokenPromise(
-          PauseRun.KEPT, "exactly one host must win: " + List.of(ofFirst, ofSecond));
+          SaveRun.KEPT, "exactly one host must win: " + List.of(ofFirst, ofSecond));
     }
     Rival winner = ofFirst.isAccepted() ? first : second;
     Rival loser = ofFirst.isAccepted() ? second : first;
@@ -175,21 +175,21 @@ final class CarelessCaller {
     vm.accepted(winner.request().getId(), ofFirst.isAccepted() ? ofFirst : ofSecond);
     Answer answer = lose(loser.host(), vm.runAndSave(loser.guest(), false));
     DurableFiles.deleteRecursively(loser.guest().directory());
-    return answer.allow(PauseRun.BY_NAME, Code.ABORTED);
+    return answer.allow(SaveRun.BY_NAME, Code.ABORTED);
   }
 
   /** The newer snapshot names no VM, so the VM may still go on from the older one. */
   private Answer prepareOlder(boolean diff) throws IOException {
     resumeAnew();
     var newer = vm.runAndSave(vm.guest(), diff).clearVm().setPacked(true);
-    PauseHost host = vm.host();
-    host.publish(newer).allow(PauseRun.CAREFUL);
+    SaveHost host = vm.host();
+    host.publish(newer).allow(SaveRun.CAREFUL);
     for (String file : List.of(Guest.DISK, Guest.STATE)) {
       Files.delete(vm.guest().directory().resolve(file));
     }
     Answer answer = prepareInPlace();
     vm.pause(true);
-    host.awaitDurable(newer.getId()).assertClean(PauseRun.DURABLE);
+    host.awaitDurable(newer.getId()).assertClean(SaveRun.DURABLE);
     host.delete(newer.getId());
     return answer;
   }
@@ -200,7 +200,7 @@ final class CarelessCaller {
     vm.guest().deleteSavedMemory();
     Answer answer =
         vm.prepare(vm.host(), vm.good().id(), vm.good(), used)
-            .allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION);
+            .allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION);
     if (answer.isAccepted() && vm.good().moment().differenceTo(used).isEmpty()) {
       vm.goOnWith(vm.host(), Guest.resume(used, vm.good().moment(), random));
       vm.excuseDiffs();

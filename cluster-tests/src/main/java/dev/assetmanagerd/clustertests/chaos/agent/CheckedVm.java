@@ -15,15 +15,15 @@ import java.util.Random;
  */
 final class CheckedVm {
   /** A snapshot with the bytes that it must have. */
-  record Snapshot(String id, Moment moment) {}
+  record Snapshot(String id, GuestContentAtSave moment) {}
 
-  private final PauseGround ground;
+  private final SaveRunContext ground;
   private final Random random;
   private final String name;
   private final boolean named;
   private final String monitor;
   private final List<String> ids = new ArrayList<>();
-  private PauseHost host;
+  private SaveHost host;
   private Guest guest;
   private int requests;
   private Snapshot newest;
@@ -37,7 +37,7 @@ final class CheckedVm {
   private boolean diffsMayFail;
 
   /** Boots the VM. Its first call must be a full {@link #pause}. */
-  CheckedVm(PauseGround ground, PauseHost host, boolean named, Random random) {
+  CheckedVm(SaveRunContext ground, SaveHost host, boolean named, Random random) {
     this.ground = ground;
     this.host = host;
     this.named = named;
@@ -45,11 +45,11 @@ final class CheckedVm {
     this.name = "vm" + Long.toHexString(random.nextLong());
     this.monitor = random.nextInt(4) > 0 ? Guest.MONITOR : "";
     this.guest = ground.boot(host, name, monitor, 1, random);
-    this.good = new Snapshot(PauseGround.TEMPLATE, guest.moment());
+    this.good = new Snapshot(SaveRunContext.TEMPLATE, guest.moment());
     this.newest = good;
   }
 
-  PauseHost host() {
+  SaveHost host() {
     return host;
   }
 
@@ -63,7 +63,7 @@ final class CheckedVm {
 
   /** Returns a careful request with a new id. */
   PublishSnapshotRequest.Builder request(Guest saved, boolean diff) {
-    var request = PauseHost.request(saved, name + "-" + requests++, diff).setMonitor(monitor);
+    var request = SaveHost.request(saved, name + "-" + requests++, diff).setMonitor(monitor);
     if (named) {
       request.getVmBuilder().setName(name);
     }
@@ -90,9 +90,9 @@ final class CheckedVm {
       ground
           .counts()
           .countNextDiff(
-              answer.allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT));
+              answer.allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT));
     } else {
-      answer.assertClean(PauseRun.CAREFUL);
+      answer.assertClean(SaveRun.CAREFUL);
       diffsMayFail = false;
     }
   }
@@ -124,9 +124,9 @@ final class CheckedVm {
     ids.add(id);
     newest = new Snapshot(id, guest.moment());
     settled = false;
-    Answer resumed = tryResume(host, id, newest).allow(PauseRun.DURABLE);
+    Answer resumed = tryResume(host, id, newest).allow(SaveRun.DURABLE);
     if (published.isClean()) {
-      resumed.assertClean(PauseRun.BY_NAME); // a warning must come while the guest still exists
+      resumed.assertClean(SaveRun.BY_NAME); // a warning must come while the guest still exists
     }
     if (resumed.isClean()) {
       good = newest;
@@ -136,28 +136,28 @@ final class CheckedVm {
   /** Waits until the newest snapshot is durable, and checks the VM from the other host. */
   void settle() throws IOException {
     if (!settled) {
-      host.awaitDurable(newest.id()).assertClean(PauseRun.DURABLE);
+      host.awaitDurable(newest.id()).assertClean(SaveRun.DURABLE);
       settled = true;
       checkFrom(ground.otherThan(host));
     }
   }
 
   /** Resumes the newest and the last good snapshot. They must be durable. */
-  void checkFrom(PauseHost other) throws IOException {
+  void checkFrom(SaveHost other) throws IOException {
     Answer resumed =
-        tryResume(other, named ? "vm:" + name : newest.id(), newest).allow(PauseRun.KEPT);
-    (newest.equals(good) ? resumed : tryResume(other, good.id(), good)).assertClean(PauseRun.KEPT);
+        tryResume(other, named ? "vm:" + name : newest.id(), newest).allow(SaveRun.KEPT);
+    (newest.equals(good) ? resumed : tryResume(other, good.id(), good)).assertClean(SaveRun.KEPT);
     if (!newest.equals(good) && !other.isDoubtful(newest.id())) {
       throw new BrokenPromise(
-          PauseRun.CAREFUL, newest.id() + " has no doubts, but has resumed with a warning");
+          SaveRun.CAREFUL, newest.id() + " has no doubts, but has resumed with a warning");
     }
     if (named && !other.isKept(name, good.id())) {
-      throw new BrokenPromise(PauseRun.KEPT, good.id() + " has expired");
+      throw new BrokenPromise(SaveRun.KEPT, good.id() + " has expired");
     }
   }
 
   /** Does {@link #prepare} in a directory that it deletes again. */
-  Answer tryResume(PauseHost on, String reference, Snapshot expected) throws IOException {
+  Answer tryResume(SaveHost on, String reference, Snapshot expected) throws IOException {
     Path directory = ground.newDirectory(name);
     Answer answer = prepare(on, reference, expected, directory);
     DurableFiles.deleteRecursively(directory);
@@ -165,7 +165,7 @@ final class CheckedVm {
   }
 
   /** Without an error or a warning, the directory must have exactly the expected bytes. */
-  Answer prepare(PauseHost on, String reference, Snapshot expected, Path directory)
+  Answer prepare(SaveHost on, String reference, Snapshot expected, Path directory)
       throws IOException {
     Answer answer = on.prepare(reference, directory, monitor);
     if (answer.isClean()) {
@@ -175,14 +175,14 @@ final class CheckedVm {
   }
 
   /** Resumes another guest from the last good snapshot. */
-  Guest copyOn(PauseHost on) throws IOException {
+  Guest copyOn(SaveHost on) throws IOException {
     Path directory = ground.newDirectory(name);
-    prepare(on, good.id(), good, directory).assertClean(PauseRun.KEPT);
+    prepare(on, good.id(), good, directory).assertClean(SaveRun.KEPT);
     return Guest.resume(directory, good.moment(), random);
   }
 
   /** Makes this guest the VM. The caller deletes the directory of the former one. */
-  void goOnWith(PauseHost on, Guest next) {
+  void goOnWith(SaveHost on, Guest next) {
     host = on;
     guest = next;
   }
@@ -190,7 +190,7 @@ final class CheckedVm {
   /** Ends the guest, and resumes the last good snapshot in a new directory on any host. */
   void move() throws IOException {
     DurableFiles.deleteRecursively(guest.directory());
-    PauseHost next = ground.anyHost(random);
+    SaveHost next = ground.anyHost(random);
     goOnWith(next, copyOn(next));
   }
 
@@ -201,7 +201,7 @@ final class CheckedVm {
       host.deleteVm(name);
     } else {
       for (String id : ids) {
-        host.awaitDurable(id).assertClean(PauseRun.DURABLE);
+        host.awaitDurable(id).assertClean(SaveRun.DURABLE);
         host.delete(id);
       }
     }

@@ -62,12 +62,12 @@ final class CrowdedHosts implements AutoCloseable {
   private static final int ROUNDS = 8;
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
-  private record VmHost(Path directory, AgentProcess agent, Vms vms) {}
+  private record VmHost(Path directory, AgentProcess agent, VmLifecycleLoad vms) {}
 
   private record Vm(VmHost host, String image, String lease) {}
 
   private final AgentCluster cluster;
-  private final Vms report;
+  private final VmLifecycleLoad report;
   private final Random random = new Random(1);
   private final Map<String, String> checksums = new TreeMap<>();
   private final List<VmHost> hosts = new ArrayList<>();
@@ -82,7 +82,7 @@ final class CrowdedHosts implements AutoCloseable {
   /**
    * @param report gets the failures
    */
-  CrowdedHosts(AgentCluster cluster, Vms report) throws IOException {
+  CrowdedHosts(AgentCluster cluster, VmLifecycleLoad report) throws IOException {
     this.cluster = cluster;
     this.report = report;
   }
@@ -140,7 +140,7 @@ final class CrowdedHosts implements AutoCloseable {
           new VmHost(
               directory,
               agent,
-              new Vms(
+              new VmLifecycleLoad(
                   client(agent), cluster.leases(), cluster.nodes().jailerDirectory(), checksums)));
     }
     for (int i = 0; i < IMAGES; i++) {
@@ -200,7 +200,7 @@ final class CrowdedHosts implements AutoCloseable {
         last.ifPresent(this::stop);
         last = next;
       }
-      Vms.pause(cluster.pace().stretch(Duration.ofMillis(300)));
+      VmLifecycleLoad.pause(cluster.pace().stretch(Duration.ofMillis(300)));
     }
   }
 

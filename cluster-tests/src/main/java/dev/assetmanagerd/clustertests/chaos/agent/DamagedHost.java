@@ -23,22 +23,22 @@ import java.util.Set;
  * @param directory its AGENT_DIR, which also holds its cache
  */
 record DamagedHost(
-    PauseGround ground,
-    PauseHost host,
+    SaveRunContext ground,
+    SaveHost host,
     AgentProcess agent,
     Path directory,
     Path failPoints,
     Random random) {
-  private record Victim(Damage damage, CheckedVm vm, String id, Answer published) {}
+  private record Victim(FileDamage damage, CheckedVm vm, String id, Answer published) {}
 
   /** Does each kind of damage once. */
   void round() throws IOException {
-    suffer(EnumSet.complementOf(EnumSet.of(Damage.EMPTY_AGENT_DIR)));
-    suffer(EnumSet.of(Damage.EMPTY_AGENT_DIR));
+    suffer(EnumSet.complementOf(EnumSet.of(FileDamage.EMPTY_AGENT_DIR)));
+    suffer(EnumSet.of(FileDamage.EMPTY_AGENT_DIR));
   }
 
-  private void suffer(Set<Damage> kinds) throws IOException {
-    List<Damage> order = new ArrayList<>(kinds);
+  private void suffer(Set<FileDamage> kinds) throws IOException {
+    List<FileDamage> order = new ArrayList<>(kinds);
     Collections.shuffle(order, random);
     List<CheckedVm> vms = new ArrayList<>();
     while (vms.size() < order.size()) {
@@ -69,9 +69,9 @@ record DamagedHost(
   }
 
   /** Pauses the VM, and does the damage or adds it to the changes before the next start. */
-  private Victim pause(CheckedVm vm, Damage damage, List<AgentProcess.Change> changes)
+  private Victim pause(CheckedVm vm, FileDamage damage, List<AgentProcess.Change> changes)
       throws IOException {
-    boolean ofParent = damage == Damage.PARENT_FLIPPED || damage == Damage.PARENT_CUT;
+    boolean ofParent = damage == FileDamage.PARENT_FLIPPED || damage == FileDamage.PARENT_CUT;
     var request = vm.runAndSave(vm.guest(), ofParent || random.nextBoolean());
     if (ofParent) {
       Path parent = cached(vm.good().moment().file(Guest.MEMORY));
@@ -81,15 +81,14 @@ record DamagedHost(
             damage,
             vm,
             request.getId(),
-            host.publish(request)
-                .allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.DATA_LOSS));
+            host.publish(request).allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION, Code.DATA_LOSS));
       }
       changes.add(() -> damage.applyTo(parent, random));
     }
     Path pending = directory.resolve("cache/pending");
     List<Path> before = DurableFiles.list(pending, "*");
     Answer published = host.publish(request);
-    published.assertClean(PauseRun.CAREFUL);
+    published.assertClean(SaveRun.CAREFUL);
     Path files =
         DurableFiles.list(pending, "*").stream()
             .filter(one -> !before.contains(one))
@@ -143,8 +142,8 @@ record DamagedHost(
     Answer outcome = victim.published();
     if (outcome.isAccepted()) {
       var snapshot = new CheckedVm.Snapshot(victim.id(), vm.guest().moment());
-      vm.tryResume(host, victim.id(), snapshot).allow(PauseRun.DURABLE, Code.DATA_LOSS);
-      outcome = host.awaitDurable(victim.id()).allow(PauseRun.DURABLE, Code.DATA_LOSS);
+      vm.tryResume(host, victim.id(), snapshot).allow(SaveRun.DURABLE, Code.DATA_LOSS);
+      outcome = host.awaitDurable(victim.id()).allow(SaveRun.DURABLE, Code.DATA_LOSS);
       if (outcome.isAccepted()) {
         vm.accepted(victim.id(), victim.published());
       } else {

@@ -5,9 +5,9 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
-import dev.assetmanagerd.clustertests.chaos.nemesis.PowerDisk;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
+import dev.assetmanagerd.clustertests.chaos.nemesis.PowerLossDisk;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import io.grpc.Status.Code;
 import java.io.IOException;
@@ -41,15 +41,15 @@ final class FragileHost {
 
   final VmHost host;
   private final Path root;
-  private final Optional<PowerDisk> disk;
+  private final Optional<PowerLossDisk> disk;
 
-  FragileHost(TestCluster nodes, Path directory, Encryption tls, PauseCounts counts, Closer all)
+  FragileHost(TestCluster nodes, Path directory, Encryption tls, SaveCounts counts, Closer all)
       throws IOException {
     root = directory.resolve("disk");
     disk =
-        Need.POWER.missing().isPresent()
+        FaultPrerequisite.POWER.missing().isPresent()
             ? Optional.empty()
-            : Optional.of(PowerDisk.mount(directory, root));
+            : Optional.of(PowerLossDisk.mount(directory, root));
     disk.ifPresent(mounted -> all.register(mounted::close));
     Path jails = Files.createDirectories(root.resolve("jails"));
     host =
@@ -83,7 +83,7 @@ final class FragileHost {
         answer = vm.offerOnce(request);
       } while (answer.isAccepted() && ++saves < MAX_SAVES);
     } finally {
-      host.lines().forEach(Relay::heal);
+      host.lines().forEach(TcpRelay::heal);
     }
     VmRule.BYTES_STAY.expectRefusal("a save into a full cache", answer, Code.RESOURCE_EXHAUSTED);
     vm.settle();
@@ -112,7 +112,7 @@ final class FragileHost {
       Files.writeString(unflushed, "data");
       host.process().cutPower(disk.get());
     } finally {
-      host.lines().forEach(Relay::heal);
+      host.lines().forEach(TcpRelay::heal);
     }
     if (Files.exists(unflushed) && Files.readString(unflushed).equals("data")) {
       throw new BrokenPromise(CheckNames.ENOUGH, "the power cut has kept unflushed data");
@@ -154,7 +154,7 @@ final class FragileHost {
               vm.offer(vm.request(false)),
               Code.FAILED_PRECONDITION);
       case POWER_CUT_AFTER_WRITE, POWER_CUT_AFTER_PREPARE ->
-          vm.offer(disksOnly).allow(PauseRun.CAREFUL);
+          vm.offer(disksOnly).allow(SaveRun.CAREFUL);
     }
   }
 
@@ -163,7 +163,7 @@ final class FragileHost {
   }
 
   private void disconnect() throws IOException {
-    for (Relay line : host.lines()) {
+    for (TcpRelay line : host.lines()) {
       line.cut();
     }
   }

@@ -52,7 +52,7 @@ final class Guest {
   }
 
   /** Boots in a directory that has the kernel and the disk of the moment. */
-  static Guest boot(Path directory, Moment moment, Random random) {
+  static Guest boot(Path directory, GuestContentAtSave moment, Random random) {
     Guest guest =
         new Guest(directory, random, moment.file(KERNEL), new byte[1 << 20], moment.file(DISK));
     guest.writePages(100);
@@ -60,7 +60,7 @@ final class Guest {
   }
 
   /** Resumes in a directory that has the files of the moment. */
-  static Guest resume(Path directory, Moment moment, Random random) {
+  static Guest resume(Path directory, GuestContentAtSave moment, Random random) {
     return new Guest(
         directory,
         random,
@@ -119,8 +119,8 @@ final class Guest {
     Files.deleteIfExists(directory.resolve(SAVED_MEMORY));
   }
 
-  Moment moment() {
-    return new Moment(
+  GuestContentAtSave moment() {
+    return new GuestContentAtSave(
         Map.of(
             KERNEL,
             kernel,

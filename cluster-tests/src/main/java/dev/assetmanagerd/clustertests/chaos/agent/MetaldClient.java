@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.base.Await;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
+import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -57,9 +57,9 @@ final class MetaldClient {
   private final HttpClient http =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
   private final URI agent;
-  private final Pace pace;
+  private final MachineSlowdown pace;
 
-  MetaldClient(URI agent, Pace pace) {
+  MetaldClient(URI agent, MachineSlowdown pace) {
     this.agent = agent;
     this.pace = pace;
   }

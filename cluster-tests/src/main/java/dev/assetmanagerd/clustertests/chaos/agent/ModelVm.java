@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class ModelVm {
   /** What the VMs of a run share. */
-  record Ground(List<VmHost> hosts, Path jails, Moment template, PauseCounts counts) {}
+  record Ground(List<VmHost> hosts, Path jails, GuestContentAtSave template, SaveCounts counts) {}
 
   /** A save with the bytes that it must have. */
-  record Kept(String id, Moment moment) {}
+  record Kept(String id, GuestContentAtSave moment) {}
 
   final String name;
   private final Ground ground;
@@ -51,7 +51,11 @@ final class ModelVm {
   private @Nullable Guest guest;
 
   private ModelVm(
-      Ground ground, VmHost host, CreateVmRequest.Builder request, Moment moment, Random random) {
+      Ground ground,
+      VmHost host,
+      CreateVmRequest.Builder request,
+      GuestContentAtSave moment,
+      Random random) {
     this.ground = ground;
     this.host = host;
     this.random = random;
@@ -83,7 +87,7 @@ final class ModelVm {
   private static CreateVmRequest.Builder fromTemplate(String name) {
     return CreateVmRequest.newBuilder()
         .setName(name)
-        .setFrom(PauseGround.TEMPLATE)
+        .setFrom(SaveRunContext.TEMPLATE)
         .setMonitor(Guest.MONITOR);
   }
 
@@ -135,9 +139,9 @@ final class ModelVm {
 
   /** Starts the guest after a prepare, which must have given exactly the last save. */
   void start(VmHost.Prepared prepared) throws IOException {
-    prepared.answer().allow(PauseRun.CAREFUL);
+    prepared.answer().allow(SaveRun.CAREFUL);
     Path directory = prepared.directory();
-    Moment moment = last.moment();
+    GuestContentAtSave moment = last.moment();
     VmRule.LAST_SAVE.expect("the prepared save", last.id(), prepared.response().getSaveId());
     VmRule.ONE_MOMENT.expect(
         "the action", moment.hasMemory() ? "resume" : "boot", prepared.response().getAction());
@@ -148,7 +152,7 @@ final class ModelVm {
     moment.assertIsIn(directory, last.id());
     if (!prepared.answer().isClean()
         && prepared.host().get(name).getPendingList().stream().noneMatch(PendingSave::getLost)) {
-      prepared.answer().assertClean(PauseRun.CAREFUL);
+      prepared.answer().assertClean(SaveRun.CAREFUL);
     }
     host = prepared.host();
     guest =
@@ -183,7 +187,7 @@ final class ModelVm {
 
   void save(SaveVmRequest.Builder request) {
     Answer answer = offer(request);
-    (request.getRelease() ? answer.withoutDelayedRelease() : answer).assertClean(PauseRun.CAREFUL);
+    (request.getRelease() ? answer.withoutDelayedRelease() : answer).assertClean(SaveRun.CAREFUL);
   }
 
   /**
@@ -199,7 +203,7 @@ final class ModelVm {
 
   private Answer record(SaveVmRequest.Builder request, VmHost.Saved saved) {
     if (saved.answer().isAccepted()) {
-      Moment moment = guest().moment();
+      GuestContentAtSave moment = guest().moment();
       last = new Kept(saved.id(), request.getFilesCount() == 0 ? moment.withoutMemory() : moment);
       (request.getCheckpoint().isEmpty() ? plain : checkpoints).add(last);
       plain.subList(0, Math.max(0, plain.size() - options.getKeep())).clear();
@@ -214,7 +218,7 @@ final class ModelVm {
   void stop() throws IOException {
     if (guest != null) {
       Path directory = guest.directory();
-      host.release(name, false).allow(PauseRun.CAREFUL);
+      host.release(name, false).allow(SaveRun.CAREFUL);
       DurableFiles.deleteRecursively(directory);
       guest = null;
     }
@@ -234,7 +238,7 @@ final class ModelVm {
 
   /** Waits until the last save is durable, and checks the VM's whole record. */
   void settle() {
-    host.awaitDurable(name).allow(PauseRun.DURABLE);
+    host.awaitDurable(name).allow(SaveRun.DURABLE);
     Vm vm = host.get(name);
     VmRule.STAYS_DELETED.expect("the uid", uid, vm.getUid());
     VmRule.ONE_OWNER.expect("the head", last.id(), vm.getHead().getId());
@@ -263,7 +267,7 @@ final class ModelVm {
     otherHost()
         .answer(VmServiceGrpc.getUpdateVmMethod(), request.build())
         .withoutDelayedRecord()
-        .assertClean(PauseRun.CAREFUL);
+        .assertClean(SaveRun.CAREFUL);
   }
 
   /** Takes a running VM back to a checkpoint, which must fail until it has stopped. */
@@ -297,7 +301,7 @@ final class ModelVm {
     for (Kept save : kept()) {
       checkBytes(otherHost(), save);
     }
-    host.delete(name, false).allow(PauseRun.CAREFUL);
+    host.delete(name, false).allow(SaveRun.CAREFUL);
     checkDeleted();
     for (Path directory : DurableFiles.list(ground.jails(), name + "-*")) {
       DurableFiles.deleteRecursively(directory);

@@ -16,9 +16,9 @@ import java.util.Random;
 final class PausedVm {
   private static final int MAX_UNCHECKED = 3;
 
-  private record Pause(String id, Moment moment) {}
+  private record Pause(String id, GuestContentAtSave moment) {}
 
-  private final PauseGround ground;
+  private final SaveRunContext ground;
   private final String name;
   private final Random random;
   private final boolean named;
@@ -26,11 +26,11 @@ final class PausedVm {
   private final String monitor;
   private final List<Pause> unchecked = new ArrayList<>();
   private final List<String> checked = new ArrayList<>();
-  private PauseHost host;
+  private SaveHost host;
   private Guest guest;
   private int pauses;
 
-  PausedVm(PauseGround ground, Random random) {
+  PausedVm(SaveRunContext ground, Random random) {
     this.ground = ground;
     this.random = random;
     this.name = "vm" + Long.toHexString(random.nextLong());
@@ -53,7 +53,7 @@ final class PausedVm {
         && answer.code() == Code.FAILED_PRECONDITION) {
       answer = publish(pause.id(), false); // its parent was deleted, and the cache has lost it
     }
-    answer.assertClean(answer.code() == Code.DATA_LOSS ? PauseRun.DURABLE : PauseRun.CAREFUL);
+    answer.assertClean(answer.code() == Code.DATA_LOSS ? SaveRun.DURABLE : SaveRun.CAREFUL);
     unchecked.add(pause);
     int next = random.nextInt(4);
     if (next == 0 || unchecked.size() == MAX_UNCHECKED) {
@@ -65,7 +65,7 @@ final class PausedVm {
 
   private Answer publish(String id, boolean diff) throws IOException {
     guest.save(diff);
-    var request = PauseHost.request(guest, id, diff).setPacked(packed).setMonitor(monitor);
+    var request = SaveHost.request(guest, id, diff).setPacked(packed).setMonitor(monitor);
     if (named) {
       request.getVmBuilder().setName(name).setKeep(MAX_UNCHECKED);
     }
@@ -78,7 +78,7 @@ final class PausedVm {
 
   private void moveToTheOtherHost() throws IOException {
     deleteChecked(); // while their children may still be pending
-    unchecked.forEach(pause -> host.awaitDurable(pause.id()).assertClean(PauseRun.DURABLE));
+    unchecked.forEach(pause -> host.awaitDurable(pause.id()).assertClean(SaveRun.DURABLE));
     host = ground.otherThan(host);
     for (Pause pause : unchecked) {
       resume(pause);
@@ -95,9 +95,7 @@ final class PausedVm {
     Path directory = ground.newDirectory(name);
     String reference =
         named && pause.equals(Iterables.getLast(unchecked)) ? "vm:" + name : pause.id();
-    host.prepare(reference, directory, monitor)
-        .allow(PauseRun.DURABLE)
-        .assertClean(PauseRun.CAREFUL);
+    host.prepare(reference, directory, monitor).allow(SaveRun.DURABLE).assertClean(SaveRun.CAREFUL);
     pause.moment().assertIsIn(directory, pause.id());
     guest = Guest.resume(directory, pause.moment(), random);
   }

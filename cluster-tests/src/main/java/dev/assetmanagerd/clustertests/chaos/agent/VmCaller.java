@@ -28,24 +28,24 @@ final class VmCaller {
   }
 
   /** SaveVm leaves no room for the other mistakes. */
-  static final List<Mistake> MISTAKES =
+  static final List<CallerMistake> MISTAKES =
       List.of(
-          Mistake.FORGETS_DIFF,
-          Mistake.FORGETS_SOURCE,
-          Mistake.FORGETS_MEMORY,
-          Mistake.FORGETS_STATE,
-          Mistake.EMPTY_MEMORY,
-          Mistake.EMPTY_STATE,
-          Mistake.STALE_FILES,
-          Mistake.TWO_HOSTS,
-          Mistake.REPEATS_PREPARE,
-          Mistake.PREPARES_NEWER);
+          CallerMistake.FORGETS_DIFF,
+          CallerMistake.FORGETS_SOURCE,
+          CallerMistake.FORGETS_MEMORY,
+          CallerMistake.FORGETS_STATE,
+          CallerMistake.EMPTY_MEMORY,
+          CallerMistake.EMPTY_STATE,
+          CallerMistake.STALE_FILES,
+          CallerMistake.TWO_HOSTS,
+          CallerMistake.REPEATS_PREPARE,
+          CallerMistake.PREPARES_NEWER);
 
-  private final PauseCounts counts;
+  private final SaveCounts counts;
   private final Random random;
   private ModelVm vm;
 
-  VmCaller(ModelVm vm, PauseCounts counts, Random random) {
+  VmCaller(ModelVm vm, SaveCounts counts, Random random) {
     this.vm = vm;
     this.counts = counts;
     this.random = random;
@@ -57,7 +57,7 @@ final class VmCaller {
       case HASTY_MOVE -> {
         vm.save(vm.pause());
         Answer released = vm.offer(vm.pause().setRelease(true));
-        released.withoutDelayedRelease().assertClean(PauseRun.CAREFUL);
+        released.withoutDelayedRelease().assertClean(SaveRun.CAREFUL);
         if (!released.isClean()) {
           vm.settle(); // as the warning advises
         }
@@ -129,7 +129,7 @@ final class VmCaller {
                 Threads.start("prepare", () -> ends.add(host.prepare(vm.name, vm.newDirectory()))))
         .toList()
         .forEach(Uninterruptibles::joinUninterruptibly);
-    ends.forEach(end -> end.answer().allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION));
+    ends.forEach(end -> end.answer().allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION));
     var winners = ends.stream().filter(end -> end.answer().isAccepted()).toList();
     VmRule.ONE_OWNER.expect("the winners of " + ends, 1, winners.size());
     vm.start(winners.get(0));
@@ -137,15 +137,15 @@ final class VmCaller {
   }
 
   /** Makes a mistake, and then a diff as if nothing had happened. */
-  void make(Mistake mistake) throws IOException {
+  void make(CallerMistake mistake) throws IOException {
     vm.save(vm.pause().setRelease(true));
     vm.start(vm.host());
     Answer answer =
-        answerTo(mistake).allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
+        answerTo(mistake).allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION, Code.INVALID_ARGUMENT);
     counts.count(mistake, answer);
     vm.checkBytes(vm.host(), vm.last());
     Answer next =
-        vm.offer(vm.pause(vm.guest(), true)).allow(PauseRun.BY_NAME, Code.FAILED_PRECONDITION);
+        vm.offer(vm.pause(vm.guest(), true)).allow(SaveRun.BY_NAME, Code.FAILED_PRECONDITION);
     counts.countNextDiff(next);
     if (!next.isAccepted()) {
       vm.save(vm.pause(vm.guest(), false));
@@ -153,10 +153,10 @@ final class VmCaller {
     vm.move();
   }
 
-  private Answer answerTo(Mistake mistake) throws IOException {
+  private Answer answerTo(CallerMistake mistake) throws IOException {
     Guest guest = vm.guest();
-    boolean diff = mistake == Mistake.FORGETS_DIFF || random.nextBoolean();
-    if (mistake == Mistake.REPEATS_PREPARE) {
+    boolean diff = mistake == CallerMistake.FORGETS_DIFF || random.nextBoolean();
+    if (mistake == CallerMistake.REPEATS_PREPARE) {
       return prepareInPlace();
     }
     var request = vm.pause(guest, diff);

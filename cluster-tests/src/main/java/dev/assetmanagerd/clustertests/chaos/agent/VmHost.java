@@ -5,8 +5,8 @@ import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.ProductProgram;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.packing.PackSizes;
-import dev.assetmanagerd.s3server.Relay;
+import dev.assetmanagerd.packing.PackSizeThresholds;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.storage.place.BootId;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
@@ -43,8 +43,8 @@ record VmHost(
     AgentProcess process,
     Path failPoints,
     Path bootId,
-    List<Relay> lines,
-    PauseHost calls) {
+    List<TcpRelay> lines,
+    SaveHost calls) {
   /** How a prepare has ended. After an error, the response is empty. */
   record Prepared(VmHost host, Path directory, Answer answer, PrepareVmResponse response) {}
 
@@ -61,12 +61,12 @@ record VmHost(
       Path directory,
       Encryption tls,
       Map<String, String> moreOptions,
-      PauseCounts counts,
+      SaveCounts counts,
       Closer all)
       throws IOException {
-    List<Relay> lines = new ArrayList<>();
+    List<TcpRelay> lines = new ArrayList<>();
     for (Node node : nodes.nodes()) {
-      Relay line = Relay.to(node.apiPort());
+      TcpRelay line = TcpRelay.to(node.apiPort());
       all.register(line::close);
       lines.add(line);
     }
@@ -87,13 +87,13 @@ record VmHost(
         Files.writeString(directory.resolve("hosts-" + id), "127.0.0.1 localhost relay.test\n");
     program.add(1, "-Djdk.net.hosts.file=" + names);
     // The VMs are tiny, and would otherwise get neither layers nor the shortcuts for large files.
-    program.add(1, "-D" + PackSizes.SMALL_PROPERTY + "=256");
+    program.add(1, "-D" + PackSizeThresholds.SMALL_PROPERTY + "=256");
     var process = new AgentProcess(nodes, directory.resolve(id), options, program, true);
     all.register(process::close);
     ManagedChannel channel =
         tls.secure(NettyChannelBuilder.forTarget(process.uri().getAuthority())).build();
     all.register(channel::shutdownNow);
-    return new VmHost(id, process, failPoints, bootId, lines, new PauseHost(channel, counts));
+    return new VmHost(id, process, failPoints, bootId, lines, new SaveHost(channel, counts));
   }
 
   <Q> Answer answer(MethodDescriptor<Q, VmResponse> method, Q request) {

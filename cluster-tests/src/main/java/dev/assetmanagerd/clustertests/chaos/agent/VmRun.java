@@ -11,11 +11,11 @@ import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.bench.SelfSignedTls;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
+import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.observe.VmObserver;
 import dev.assetmanagerd.process.FailPoint;
-import dev.assetmanagerd.s3server.Relay;
 import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
@@ -57,7 +57,7 @@ public final class VmRun {
   private final TestCluster nodes;
   private final ModelVm.Ground ground;
   private final FragileHost fragile;
-  private final PauseCounts counts;
+  private final SaveCounts counts;
   private final Random random;
   private final VmObserver watcher;
   private final BrokenPromises broken = new BrokenPromises();
@@ -99,14 +99,15 @@ public final class VmRun {
             .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
     try (TestCluster nodes = TestCluster.start(options);
         Closer all = Closer.create()) {
-      PauseCounts counts = new PauseCounts();
+      SaveCounts counts = new SaveCounts();
       List<VmHost> hosts =
           List.of(
               VmHost.start("a0", nodes, directory, ofHosts, Map.of(), counts, all),
               VmHost.start("a1", nodes, directory, ofHosts, Map.of(), counts, all));
       FragileHost fragile = new FragileHost(nodes, directory, ofHosts, counts, all);
-      ByteString bytes = PauseRun.createTemplate(nodes);
-      Moment template = new Moment(Map.of(Guest.KERNEL, bytes, Guest.DISK, bytes));
+      ByteString bytes = SaveRun.createTemplate(nodes);
+      GuestContentAtSave template =
+          new GuestContentAtSave(Map.of(Guest.KERNEL, bytes, Guest.DISK, bytes));
       hosts.forEach(host -> host.process().awaitListening());
       VmRun run =
           new VmRun(
@@ -122,7 +123,10 @@ public final class VmRun {
           "%d saves%s%s%s%n%s"
               .formatted(
                   counts.pauses(),
-                  Need.POWER.missing().map(why -> ", no power cuts: " + why).orElse(""),
+                  FaultPrerequisite.POWER
+                      .missing()
+                      .map(why -> ", no power cuts: " + why)
+                      .orElse(""),
                   run.broken.isEmpty() ? "" : ", see " + directory,
                   counts.table(),
                   run.watcher.findings()));
@@ -160,7 +164,7 @@ public final class VmRun {
       counts
           .missing(
               Iterables.<Enum<?>>concat(
-                  steps, List.of(Fault.values()), List.of(CutOffVm.Fate.values())))
+                  steps, List.of(Fault.values()), List.of(DisconnectedVm.Fate.values())))
           .forEach(kind -> broken.note(CheckNames.ENOUGH, "the run lacks this case: " + kind));
     }
   }
@@ -189,7 +193,7 @@ public final class VmRun {
             for (int i = 0; i < STEPS_OF_A_VM && needsSteps(); i++) {
               Enum<?> step = steps.get(stepsBegun.getAndIncrement() % steps.size());
               story.add(step.name());
-              if (step instanceof Mistake mistake) {
+              if (step instanceof CallerMistake mistake) {
                 caller.make(mistake);
               } else {
                 caller.use((VmCaller.Use) step);
@@ -205,12 +209,13 @@ public final class VmRun {
   }
 
   private void partition(VmHost host, boolean silent) throws IOException {
-    List<CutOffVm> vms = new ArrayList<>();
-    for (CutOffVm.Fate fate : CutOffVm.Fate.values()) {
-      vms.add(new CutOffVm(fate, ModelVm.create(ground, host, new Random(random.nextLong()))));
+    List<DisconnectedVm> vms = new ArrayList<>();
+    for (DisconnectedVm.Fate fate : DisconnectedVm.Fate.values()) {
+      vms.add(
+          new DisconnectedVm(fate, ModelVm.create(ground, host, new Random(random.nextLong()))));
     }
-    together(vms, CutOffVm::beforeCut);
-    for (Relay line : host.lines()) {
+    together(vms, DisconnectedVm::beforeCut);
+    for (TcpRelay line : host.lines()) {
       if (silent) {
         line.pause();
       } else {
@@ -218,16 +223,16 @@ public final class VmRun {
       }
     }
     counts.count(Fault.PARTITION);
-    together(vms, CutOffVm::afterCut);
+    together(vms, DisconnectedVm::afterCut);
     host.process().kill();
     counts.count(Fault.KILLED_AGENT);
-    together(vms, CutOffVm::afterRestart);
-    host.lines().forEach(Relay::heal);
+    together(vms, DisconnectedVm::afterRestart);
+    host.lines().forEach(TcpRelay::heal);
     Node leader = nodes.awaitLeader();
     nodes.kill(leader);
     nodes.start(leader);
     counts.count(Fault.KILLED_LEADER);
-    together(vms, CutOffVm::afterReturn);
+    together(vms, DisconnectedVm::afterReturn);
     vms.forEach(vm -> counts.count(vm.fate));
     nodes.awaitReady();
     watcher.compare(); // at the end of the run, all VMs are deleted

@@ -37,7 +37,7 @@ final class ChannelModel implements CallModel<Set<ChannelState>> {
       for (ChannelState before : meanwhile(channel)) {
         Effect effect = effect(before, call);
         if (call.isUnknown()
-            || (effect.code().equals(Refusals.code(call))
+            || (effect.code().equals(AllowedErrorCodes.code(call))
                 && effect.after().facts().entrySet().containsAll(call.facts().entrySet()))) {
           possible.add(effect.after());
         }

@@ -35,7 +35,7 @@ public final class CheckNames {
   /** {@link OutcomesCheck}. */
   public static final String OUTCOMES = "calls end as they may";
 
-  /** {@link EnoughCheck}. */
+  /** {@link SufficientActivityCheck}. */
   public static final String ENOUGH = "enough has happened";
 
   /** The harm itself. If this fails, it says nothing about the cluster's promises. */

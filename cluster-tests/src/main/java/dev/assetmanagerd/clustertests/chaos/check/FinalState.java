@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests.chaos.check;
 
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import java.util.Map;
 import java.util.Set;
 
@@ -10,7 +10,7 @@ import java.util.Set;
  * @param assets available assets by id
  * @param leases ids of all leases
  */
-public record FinalState(Map<String, Seen> assets, Set<String> leases) {
+public record FinalState(Map<String, ObservedAsset> assets, Set<String> leases) {
   /** Copies the collections. */
   public FinalState {
     assets = Map.copyOf(assets);

@@ -19,7 +19,7 @@ public final class HistoryChecks {
    * @param budget limits of the search
    */
   public static List<Verdict> all(
-      History history, Optional<FinalState> end, Duration gapMax, Budget budget) {
+      History history, Optional<FinalState> end, Duration gapMax, SearchBudget budget) {
     List<HistoryCheck> checks = new ArrayList<>();
     checks.add(new LinearizabilityCheck(budget));
     checks.addAll(TopicCheck.all(history, budget));

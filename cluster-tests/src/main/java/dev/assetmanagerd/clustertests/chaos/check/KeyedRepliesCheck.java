@@ -30,7 +30,7 @@ public final class KeyedRepliesCheck implements HistoryCheck {
       }
     }
     grantedTwice(history, findings);
-    findings.addAll(DoneThenRefused.in(history));
+    findings.addAll(RejectedReplayCheck.in(history));
     Map<String, String> figures = new LinkedHashMap<>();
     figures.put("keys", Integer.toString(byKey.size()));
     figures.put("keys answered more than once", Long.toString(repeated));

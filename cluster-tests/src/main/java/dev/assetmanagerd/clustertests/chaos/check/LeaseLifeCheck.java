@@ -32,7 +32,7 @@ public final class LeaseLifeCheck implements HistoryCheck {
   private static final class Comparison {
     private final List<Call> calls;
     private final LeaseFacts leases;
-    private final Leaderless leaderless;
+    private final LeaderlessTime leaderless;
     private final Map<String, Long> releasedFrom = new HashMap<>();
     private final Map<String, Long> forcedFrom = new HashMap<>();
     private final List<Finding> findings = new ArrayList<>();
@@ -43,7 +43,7 @@ public final class LeaseLifeCheck implements HistoryCheck {
     private Comparison(History history) {
       calls = KeyedCalls.merged(history.calls());
       leases = LeaseFacts.of(calls);
-      leaderless = Leaderless.of(history);
+      leaderless = LeaderlessTime.of(history);
       calls.forEach(this::noteEnds);
     }
 

@@ -27,15 +27,15 @@ public final class LinearizabilityCheck implements HistoryCheck {
   private static final int PREFIX_SHOWN = 12;
   private static final int STUCK_SHOWN = 8;
 
-  private final Budget budget;
+  private final SearchBudget budget;
   private final int threads;
 
   /** Creates a check with a budget. It uses as many threads as there are processors. */
-  public LinearizabilityCheck(Budget budget) {
+  public LinearizabilityCheck(SearchBudget budget) {
     this(budget, Runtime.getRuntime().availableProcessors());
   }
 
-  LinearizabilityCheck(Budget budget, int threads) {
+  LinearizabilityCheck(SearchBudget budget, int threads) {
     this.budget = budget;
     this.threads = threads;
   }
@@ -46,7 +46,7 @@ public final class LinearizabilityCheck implements HistoryCheck {
   @Override
   public Verdict check(History history) {
     long begin = System.nanoTime();
-    Collection<AssetHistory> assets = Projection.of(history);
+    Collection<AssetHistory> assets = HistoryByAsset.of(history);
     List<Searched> results = search(assets, begin + budget.time().toNanos());
     Map<Long, Call> calls = new HashMap<>();
     history.calls().forEach(call -> calls.put(call.sequence(), call));
@@ -89,7 +89,7 @@ public final class LinearizabilityCheck implements HistoryCheck {
   }
 
   private List<Searched> search(Collection<AssetHistory> assets, long deadline) {
-    Budget each = new Budget(budget.time(), budget.bytes() / threads);
+    SearchBudget each = new SearchBudget(budget.time(), budget.bytes() / threads);
     ExecutorService pool =
         Executors.newFixedThreadPool(
             threads,
@@ -118,8 +118,8 @@ public final class LinearizabilityCheck implements HistoryCheck {
     }
   }
 
-  private static Searched search(AssetHistory asset, long deadline, Budget budget) {
-    Search<AssetState, AssetOperation> search =
+  private static Searched search(AssetHistory asset, long deadline, SearchBudget budget) {
+    LinearizationSearch<AssetState, AssetOperation> search =
         new LinearizabilityChecker<>(new AssetModel(asset.table()))
             .search(asset.operations(), deadline, budget);
     Linearization<AssetOperation> linearization = search.run();

@@ -47,7 +47,7 @@ public final class LinearizabilityChecker<S, I> {
   }
 
   /** Checks a history within a budget. */
-  public Linearization<I> check(List<Operation<I>> history, Budget budget) {
+  public Linearization<I> check(List<Operation<I>> history, SearchBudget budget) {
     return search(history, System.nanoTime() + budget.time().toNanos(), budget).run();
   }
 
@@ -57,8 +57,9 @@ public final class LinearizabilityChecker<S, I> {
    * @param deadlineNanos as {@link System#nanoTime}
    * @param budget the memory of this search; the time is only used in the result
    */
-  Search<S, I> search(List<Operation<I>> history, long deadlineNanos, Budget budget) {
-    return new Search<>(
+  LinearizationSearch<S, I> search(
+      List<Operation<I>> history, long deadlineNanos, SearchBudget budget) {
+    return new LinearizationSearch<>(
         model,
         sorted(history, false),
         sorted(history, true),

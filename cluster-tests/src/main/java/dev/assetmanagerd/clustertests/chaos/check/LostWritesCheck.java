@@ -4,8 +4,8 @@ import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -93,7 +93,7 @@ public final class LostWritesCheck implements HistoryCheck {
     }
 
     private void compareAsset(String id, Writes of) {
-      Seen found = state.assets().get(id);
+      ObservedAsset found = state.assets().get(id);
       for (Call register : of.registers) {
         if (register.isOk() && allBefore(of.deletes, register)) {
           promises++;

@@ -29,7 +29,10 @@ public final class OutcomesCheck implements HistoryCheck {
     }
     List<Finding> findings = new ArrayList<>();
     history.calls().stream()
-        .filter(call -> !Refusals.mayEndSo(call) && !Refusals.readFlippedBits(call, history))
+        .filter(
+            call ->
+                !AllowedErrorCodes.mayEndSo(call)
+                    && !AllowedErrorCodes.readFlippedBits(call, history))
         .map(call -> new Finding("unexpected: " + call.inWords(), List.of(call.sequence())))
         .forEach(findings::add);
     findings.addAll(SessionRefusals.unexplained(history));

@@ -66,9 +66,9 @@ public final class PlacedFilesCheck implements HistoryCheck {
         if (!found.equals(checksum) && !found.equals(damagedNow.get(checksum))) {
           findings.add(finding("the file does not have the asset's checksum", call));
         }
-      } else if (Refusals.code(call).equals("data_loss")
+      } else if (AllowedErrorCodes.code(call).equals("data_loss")
           && !damagedEver.containsKey(checksum)
-          && !Refusals.readFlippedBits(call, history)) {
+          && !AllowedErrorCodes.readFlippedBits(call, history)) {
         findings.add(finding("nobody has damaged the asset", call));
       }
       if (call.kind() == Kind.PREPARE_RESTORED) {
@@ -76,7 +76,7 @@ public final class PlacedFilesCheck implements HistoryCheck {
       }
     }
     lastPrepares.values().stream()
-        .filter(Refusals::isRefused)
+        .filter(AllowedErrorCodes::isRefused)
         .forEach(call -> findings.add(finding("the asset is whole, and is still refused", call)));
     findings.addAll(wrongFilesLeft(history, damagedEver));
 

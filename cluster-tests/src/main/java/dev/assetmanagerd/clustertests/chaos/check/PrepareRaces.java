@@ -6,7 +6,7 @@ import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.HashMap;
@@ -69,7 +69,7 @@ public final class PrepareRaces {
   /** Without an answer, nobody knows which assets were collected. */
   private static List<String> collected(Call call) {
     return call.value()
-        .map(value -> value.seen().stream().map(Seen::asset).toList())
+        .map(value -> value.seen().stream().map(ObservedAsset::asset).toList())
         .orElse(call.assets());
   }
 
@@ -92,7 +92,8 @@ public final class PrepareRaces {
    */
   List<Finding> unexplained() {
     return prepares.stream()
-        .filter(call -> !call.input().candidates().isEmpty() && Refusals.foundNoAsset(call))
+        .filter(
+            call -> !call.input().candidates().isEmpty() && AllowedErrorCodes.foundNoAsset(call))
         .filter(
             call ->
                 !(mayOverlap(Rival.MOVE, call)

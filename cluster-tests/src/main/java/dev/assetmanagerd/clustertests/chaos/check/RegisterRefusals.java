@@ -4,8 +4,8 @@ import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -61,7 +61,7 @@ final class RegisterRefusals {
       List<String> taken =
           call.value()
               .filter(value -> call.doubtful() == 0)
-              .map(value -> value.seen().stream().map(Seen::asset).toList())
+              .map(value -> value.seen().stream().map(ObservedAsset::asset).toList())
               .orElse(call.assets());
       taken.forEach(id -> deleted(id, call));
     }

@@ -21,9 +21,9 @@ final class TopicCheck<S> implements HistoryCheck {
   private final String name;
   private final Topic topic;
   private final CallModel<S> model;
-  private final Budget budget;
+  private final SearchBudget budget;
 
-  TopicCheck(String name, Topic topic, CallModel<S> model, Budget budget) {
+  TopicCheck(String name, Topic topic, CallModel<S> model, SearchBudget budget) {
     this.name = name;
     this.topic = topic;
     this.model = model;
@@ -31,8 +31,8 @@ final class TopicCheck<S> implements HistoryCheck {
   }
 
   /** Returns the checks of all topics but {@link Topic#ASSET}. */
-  static List<HistoryCheck> all(History history, Budget budget) {
-    UndeleteModel undeleting = new UndeleteModel(Leaderless.of(history)::nanos);
+  static List<HistoryCheck> all(History history, SearchBudget budget) {
+    UndeleteModel undeleting = new UndeleteModel(LeaderlessTime.of(history)::nanos);
     return List.of(
         new TopicCheck<>(CheckNames.CHANNELS, Topic.CHANNEL, new ChannelModel(), budget),
         new TopicCheck<>(CheckNames.LABELS, Topic.LABELS, new LabelModel(), budget),
@@ -48,7 +48,7 @@ final class TopicCheck<S> implements HistoryCheck {
     List<Finding> undecided = new ArrayList<>();
     int hardest = 0;
     for (Map.Entry<String, List<Operation<Call>>> object : objects.entrySet()) {
-      Search<S, Call> search =
+      LinearizationSearch<S, Call> search =
           new LinearizabilityChecker<>(model).search(object.getValue(), deadline, budget);
       Linearization<Call> found = search.run();
       hardest = Math.max(hardest, search.configurations());
@@ -83,7 +83,8 @@ final class TopicCheck<S> implements HistoryCheck {
         if (!model.isRead(call)) {
           operations.add(Operation.perhaps(call, call.invokeNanos(), call.sequence()));
         }
-      } else if (call.isOk() || (Refusals.isRefused(call) && Refusals.mayEndSo(call))) {
+      } else if (call.isOk()
+          || (AllowedErrorCodes.isRefused(call) && AllowedErrorCodes.mayEndSo(call))) {
         operations.add(
             Operation.done(call, call.invokeNanos(), call.returnNanos(), call.sequence()));
       }

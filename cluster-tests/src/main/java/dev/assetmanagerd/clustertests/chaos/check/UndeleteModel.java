@@ -58,7 +58,7 @@ final class UndeleteModel implements CallModel<UndeleteModel.State> {
   private final LongBinaryOperator leaderless;
 
   /**
-   * @param leaderless as {@link Leaderless#nanos}
+   * @param leaderless as {@link LeaderlessTime#nanos}
    */
   UndeleteModel(LongBinaryOperator leaderless) {
     this.leaderless = leaderless;

@@ -107,9 +107,9 @@ public record Call(
       Value value = ok.value();
       StringBuilder words = new StringBuilder("ok");
       words.append(kind == Kind.DELETE ? value.deleted() ? " deleted" : " still leased" : "");
-      for (Seen seen : value.seen().subList(0, Math.min(3, value.seen().size()))) {
+      for (ObservedAsset seen : value.seen().subList(0, Math.min(3, value.seen().size()))) {
         words.append(" ").append(seen.asset()).append(" ").append(seen.status());
-        if (seen.references() != Seen.NOT_SAID) {
+        if (seen.references() != ObservedAsset.NOT_SAID) {
           words.append(" ").append(seen.references()).append(" references");
         }
       }

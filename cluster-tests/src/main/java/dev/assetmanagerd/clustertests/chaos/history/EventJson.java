@@ -114,7 +114,7 @@ final class EventJson {
   }
 
   private static Value value(JsonObject json) {
-    List<Seen> seen = new ArrayList<>();
+    List<ObservedAsset> seen = new ArrayList<>();
     if (json.has("seen")) {
       json.getAsJsonArray("seen").forEach(asset -> seen.add(seen(asset.getAsJsonObject())));
     }
@@ -127,22 +127,22 @@ final class EventJson {
         map(json, "facts"));
   }
 
-  private static JsonObject toJson(Seen seen) {
+  private static JsonObject toJson(ObservedAsset seen) {
     JsonObject json = new JsonObject();
     json.addProperty("asset", seen.asset());
     put(json, "status", seen.status());
-    if (seen.references() != Seen.NOT_SAID) {
+    if (seen.references() != ObservedAsset.NOT_SAID) {
       json.addProperty("references", seen.references());
     }
     put(json, "content", seen.content());
     return json;
   }
 
-  private static Seen seen(JsonObject json) {
-    return new Seen(
+  private static ObservedAsset seen(JsonObject json) {
+    return new ObservedAsset(
         name(json, "asset"),
         name(json, "status"),
-        json.has("references") ? json.get("references").getAsInt() : Seen.NOT_SAID,
+        json.has("references") ? json.get("references").getAsInt() : ObservedAsset.NOT_SAID,
         name(json, "content"));
   }
 

@@ -38,7 +38,8 @@ public final class HistoryWriter implements AutoCloseable {
   private final Set<PendingCall> pending = ConcurrentHashMap.newKeySet();
   private final BufferedWriter out;
   private final Thread thread;
-  private final AtomicReference<Amounts> amounts = new AtomicReference<>(Amounts.NONE);
+  private final AtomicReference<ActivityCounts> amounts =
+      new AtomicReference<>(ActivityCounts.NONE);
   private volatile boolean closed;
   private volatile @Nullable IOException failure;
 
@@ -79,7 +80,7 @@ public final class HistoryWriter implements AutoCloseable {
   }
 
   /** Returns the amounts of what has been recorded so far, even if it is not written yet. */
-  public Amounts amounts() {
+  public ActivityCounts amounts() {
     return Objects.requireNonNull(amounts.get());
   }
 

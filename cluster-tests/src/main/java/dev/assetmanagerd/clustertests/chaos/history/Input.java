@@ -15,8 +15,8 @@ import java.util.Map;
  *     unchanged in a renewal
  * @param session the session that the leases belong to, or that is opened, kept or closed
  * @param force whether to delete the asset even if it is leased
- * @param content the asset's content, comparable with {@link Seen#content}; empty if it does not
- *     matter
+ * @param content the asset's content, comparable with {@link ObservedAsset#content}; empty if it
+ *     does not matter
  * @param relaxed whether a read may be stale
  * @param terms the request of a call whose {@link Topic} has a model of its own, by {@link Terms}
  */

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * @param facts the answer to a call whose {@link Topic} has a model of its own, by {@link Terms}
  */
 public record Value(
-    List<Seen> seen,
+    List<ObservedAsset> seen,
     Map<String, String> leases,
     List<String> notFound,
     boolean deleted,
@@ -41,17 +41,17 @@ public record Value(
   }
 
   /** Creates an answer with one asset. */
-  public static Value of(Seen asset) {
+  public static Value of(ObservedAsset asset) {
     return new Value(List.of(asset), Map.of(), List.of(), false, false, Map.of());
   }
 
   /** Creates the answer to acquiring one asset. */
-  public static Value granted(Seen asset, String lease) {
+  public static Value granted(ObservedAsset asset, String lease) {
     return granted(List.of(asset), Map.of(asset.asset(), lease));
   }
 
   /** Creates the answer to acquiring several assets. */
-  public static Value granted(List<Seen> assets, Map<String, String> leases) {
+  public static Value granted(List<ObservedAsset> assets, Map<String, String> leases) {
     return new Value(assets, leases, List.of(), false, false, Map.of());
   }
 
@@ -71,11 +71,11 @@ public record Value(
    * @param references number of leases according to the answer
    */
   public static Value stillLeased(String asset, int references) {
-    return of(Seen.available(asset, references, ""));
+    return of(ObservedAsset.available(asset, references, ""));
   }
 
   /** Creates the answer to a list. */
-  public static Value listed(List<Seen> assets, boolean complete) {
+  public static Value listed(List<ObservedAsset> assets, boolean complete) {
     return new Value(assets, Map.of(), List.of(), false, complete, Map.of());
   }
 }

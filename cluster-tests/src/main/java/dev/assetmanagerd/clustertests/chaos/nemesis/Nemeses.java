@@ -11,13 +11,13 @@ public final class Nemeses {
   /** Returns all nemeses in the order in which they are listed. */
   public static List<Nemesis> all() {
     return Stream.of(
-            Processes.all(),
-            Links.all(),
-            Clocks.all(),
-            Disks.all(),
-            Damages.all(),
-            Members.all(),
-            Outside.all())
+            ProcessFaults.all(),
+            NetworkFaults.all(),
+            ClockFaults.all(),
+            DiskFaults.all(),
+            FileDamageFaults.all(),
+            MembershipFaults.all(),
+            ExternalServiceFaults.all())
         .flatMap(List::stream)
         .toList();
   }

@@ -11,7 +11,7 @@ import java.util.Set;
  * @param needs the required equipment
  * @param round does the harm once and always undoes it
  */
-public record Nemesis(String id, String does, Set<Need> needs, Round round) {
+public record Nemesis(String id, String does, Set<FaultPrerequisite> needs, Round round) {
   /** Copies the set. */
   public Nemesis {
     needs = Set.copyOf(needs);
@@ -20,14 +20,14 @@ public record Nemesis(String id, String does, Set<Need> needs, Round round) {
   /** Does harm once and undoes it. */
   public interface Round {
     /** Returns when the harm is undone. The cluster need not have recovered by then. */
-    void of(Scene scene) throws Exception;
+    void of(FaultTarget scene) throws Exception;
   }
 
   static Nemesis of(String id, String does, Round round) {
-    return new Nemesis(id, does, EnumSet.noneOf(Need.class), round);
+    return new Nemesis(id, does, EnumSet.noneOf(FaultPrerequisite.class), round);
   }
 
-  static Nemesis of(String id, String does, Need need, Round round) {
+  static Nemesis of(String id, String does, FaultPrerequisite need, Round round) {
     return new Nemesis(id, does, EnumSet.of(need), round);
   }
 }

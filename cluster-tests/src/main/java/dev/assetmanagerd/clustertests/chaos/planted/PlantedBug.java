@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.planted;
 import com.google.common.collect.ImmutableList;
 import com.google.common.collect.ImmutableSet;
 import com.google.errorprone.annotations.Immutable;
-import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
+import dev.assetmanagerd.clustertests.chaos.agent.SaveRun;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import java.util.Arrays;
 import java.util.Collection;
@@ -31,21 +31,21 @@ public enum PlantedBug {
           """)),
   /** An agent that starts deletes the files of its pending snapshots. */
   PENDING_SNAPSHOT_LOST(
-      PauseRun.ID,
-      ImmutableSet.of(PauseRun.DURABLE),
+      SaveRun.ID,
+      ImmutableSet.of(SaveRun.DURABLE),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/journal/JournalFiles.java",
-          "entry == null ? isDisposable(directory) : !SnapshotJournal.isPending(entry)",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/save/journal/JournalFiles.java",
+          "entry == null ? isDisposable(directory) : !SaveJournal.isPending(entry)",
           "true")),
 
   /** Each diff is merged onto the snapshot that the VM was resumed from. */
   DIFF_ON_WRONG_PARENT(
-      PauseRun.ID,
-      ImmutableSet.of(PauseRun.EXACT),
+      SaveRun.ID,
+      ImmutableSet.of(SaveRun.EXACT),
       new Edit(
-          "api-server/agent/src/main/java/dev/assetmanagerd/agent/snapshot/capture/Capture.java",
+          "api-server/agent/src/main/java/dev/assetmanagerd/agent/save/capture/SaveCapture.java",
           "linkBase(plan.parent(), file,",
-          "linkBase(KnownSets.file(plan.origin(), file.name()).isPresent() ? plan.origin() : plan.parent(), file,")),
+          "linkBase(JournalMessages.file(plan.origin(), file.name()).isPresent() ? plan.origin() : plan.parent(), file,")),
 
   /** Assets are deleted although they were leased after the last look at them. */
   DELETE_WITHOUT_RECHECK(
@@ -61,10 +61,10 @@ public enum PlantedBug {
       ImmutableSet.of(CheckNames.LEASE_LIFE, CheckNames.STOPWATCH),
       new Edit(
           "raft-statemachine/src/main/java/dev/assetmanagerd/raft/RaftEngine.java",
-          "new Stamper(System::currentTimeMillis, System::nanoTime,",
-          "new Stamper(System::currentTimeMillis, () -> System.currentTimeMillis() * 1_000_000L,"),
+          "System::currentTimeMillis, System::nanoTime,",
+          "System::currentTimeMillis, () -> System.currentTimeMillis() * 1_000_000L,"),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/Stamper.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/LogEntryFactory.java",
           "if (millis > ADVANCE_MILLIS_MAX) {",
           "if (millis < 0) { countedNanos = now; } else if (millis == Long.MAX_VALUE) {")),
   /** Idle times are measured by a wall clock. */
@@ -72,7 +72,7 @@ public enum PlantedBug {
       "clock-steps",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED, CheckNames.LOST_WRITES),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/table/AssetUse.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/table/AssetLastUse.java",
           "return before(idle.seconds(), 500, clockMillis);",
           "return clockMillis;")),
   /** A leader answers reads without checking that it still leads. */
@@ -80,7 +80,7 @@ public enum PlantedBug {
       "partition-leader",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/LeaderReads.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/LeaderReadIndex.java",
           "return majority && raft.leading() && raft.term() == term ? index : -1;",
           "return (majority || raft.leading()) && raft.leading() ? index : -1;")),
   /** A follower answers reads before it has applied all committed entries. */
@@ -96,7 +96,7 @@ public enum PlantedBug {
       "kill-one",
       ImmutableSet.of(CheckNames.KEYS, CheckNames.LINEARIZABLE),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/Applier.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/registry/LogEntryApplier.java",
           "    if (!command.hasIdempotency()) {\n",
           "    if (formatLevel > 0) {\n")),
   /** A blob gets its name before its bytes are synced. */
@@ -104,7 +104,7 @@ public enum PlantedBug {
       "power-loss",
       ImmutableSet.of(CheckNames.BLOBS, CheckNames.BYTES),
       new Edit(
-          "storage/src/main/java/dev/assetmanagerd/storage/stream/SteppedFile.java",
+          "storage/src/main/java/dev/assetmanagerd/storage/stream/SparseFileWriter.java",
           "channel.force(true);",
           ""),
       new Edit(
@@ -133,7 +133,7 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.PLACED),
       new Edit(
-          "storage/src/main/java/dev/assetmanagerd/storage/place/CopyJob.java",
+          "storage/src/main/java/dev/assetmanagerd/storage/place/ReadyCopyJob.java",
           "if (!digests.finish().matches(source.content(), sparseDigest)) {",
           "if (cancelled) {")),
 
@@ -146,7 +146,7 @@ public enum PlantedBug {
           "made < count && ",
           ""),
       new Edit(
-          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/CopiesAhead.java",
+          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/ReadyCopyPolicy.java",
           "() -> assets.exist(checksum)",
           "() -> true")),
 
@@ -155,7 +155,7 @@ public enum PlantedBug {
       "transfer-storm",
       ImmutableSet.of(CheckNames.ONE_SET),
       new Edit(
-          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/Layout.java",
+          "api-server/host/src/main/java/dev/assetmanagerd/host/prepare/VmDirectoryLayout.java",
           "\"the manifest of set \" + id",
           "\"\"")),
 

@@ -3,21 +3,21 @@ package dev.assetmanagerd.clustertests.chaos.run;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.chaos.check.Budget;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
-import dev.assetmanagerd.clustertests.chaos.check.EnoughCheck;
 import dev.assetmanagerd.clustertests.chaos.check.FinalState;
 import dev.assetmanagerd.clustertests.chaos.check.HistoryChecks;
-import dev.assetmanagerd.clustertests.chaos.check.Leaderless;
+import dev.assetmanagerd.clustertests.chaos.check.LeaderlessTime;
 import dev.assetmanagerd.clustertests.chaos.check.PlacedFilesCheck;
+import dev.assetmanagerd.clustertests.chaos.check.SearchBudget;
+import dev.assetmanagerd.clustertests.chaos.check.SufficientActivityCheck;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryReader;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
+import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
+import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedClasses;
 import dev.assetmanagerd.clustertests.chaos.workload.Workload;
 import dev.assetmanagerd.clustertests.chaos.workload.WorkloadOptions;
@@ -92,9 +92,9 @@ final class ChaosRun {
       plain = plain.withPlanted(classes);
     }
     ChaosResult result;
-    try (Props props = Props.make(options.scenario().needs(), plain);
+    try (RunResources props = RunResources.make(options.scenario().needs(), plain);
         TestCluster cluster = TestCluster.start(props.options())) {
-      Pace pace = Pace.of(cluster.firstStart());
+      MachineSlowdown pace = MachineSlowdown.of(cluster.firstStart());
       cluster.giveHeadStarts();
       Optional<Played> played = Optional.empty();
       try {
@@ -103,12 +103,15 @@ final class ChaosRun {
         verdicts.add(failed("the run itself", e));
       }
       History history = HistoryReader.read(file);
-      played.ifPresent(p -> verdicts.add(p.stopwatch().apply(Leaderless.of(history))));
+      played.ifPresent(p -> verdicts.add(p.stopwatch().apply(LeaderlessTime.of(history))));
       verdicts.addAll(
           HistoryChecks.all(
-              history, played.flatMap(Played::end), pace.stretch(GAP_MAX), Budget.of(history)));
+              history,
+              played.flatMap(Played::end),
+              pace.stretch(GAP_MAX),
+              SearchBudget.of(history)));
       verdicts.add(new PlacedFilesCheck(HostFiles.placed(props.jails())).check(history));
-      verdicts.add(new EnoughCheck().check(history));
+      verdicts.add(new SufficientActivityCheck().check(history));
       result = new ChaosResult(options, history, verdicts);
       if (result.isGood()) {
         props.discardFiles();
@@ -116,7 +119,7 @@ final class ChaosRun {
         Files.writeString(options.directory().resolve("evidence.txt"), cluster.evidence());
       }
     }
-    Evidence.leave(result);
+    RunReportWriter.leave(result);
     return result;
   }
 
@@ -126,10 +129,14 @@ final class ChaosRun {
    * @param end the cluster's final content; empty if the run did not get that far
    * @param stopwatch compares the lifetimes of leases with the promises
    */
-  private record Played(Optional<FinalState> end, Function<Leaderless, Verdict> stopwatch) {}
+  private record Played(Optional<FinalState> end, Function<LeaderlessTime, Verdict> stopwatch) {}
 
   private Played play(
-      TestCluster cluster, Props props, Pace pace, Path file, List<Verdict> verdicts)
+      TestCluster cluster,
+      RunResources props,
+      MachineSlowdown pace,
+      Path file,
+      List<Verdict> verdicts)
       throws Exception {
     LeaseBook book = new LeaseBook();
     Optional<FinalState> end = Optional.empty();
@@ -152,7 +159,7 @@ final class ChaosRun {
         watcher.start();
       }
       List<Long> processes = pids(cluster);
-      verdicts.addAll(new Harm(options, pace, nanoClock).to(cluster, props.stage(), history));
+      verdicts.addAll(new FaultLoop(options, pace, nanoClock).to(cluster, props.stage(), history));
       if (workload.isBroken()) {
         verdicts.add(failed("clients work", new AssertionError("a client ended by itself")));
       }
@@ -164,14 +171,14 @@ final class ChaosRun {
       AssetClient reader = new AssetClient(cluster::nodes, 0, READ_MAX);
       try {
         workload.quiesce();
-        Rest rest = new Rest(cluster, nanoClock);
+        IdleClusterCheck rest = new IdleClusterCheck(cluster, nanoClock);
         end = Optional.of(workload.finalState(reader));
         if (watched) {
           verdicts.add(Verdict.of(CheckNames.WATCHED, watcher.compare(reader)));
         }
         // The observers continue until every lease with an end should have ended.
         verdicts.addAll(
-            new Leaks(
+            new LeakCheck(
                     props.store(),
                     reader,
                     workload.closedSessions(),
@@ -180,7 +187,7 @@ final class ChaosRun {
                 .look());
         Set<String> checksums =
             workload.finalState(reader).assets().values().stream()
-                .map(Seen::content)
+                .map(ObservedAsset::content)
                 .collect(Collectors.toSet());
         HostFiles files =
             new HostFiles(options.directory(), props.jails(), checksums, workload.imageChecksums());
@@ -207,10 +214,11 @@ final class ChaosRun {
   }
 
   private boolean sharedFiles() {
-    return !options.scenario().needs().contains(Need.OBJECT_STORE);
+    return !options.scenario().needs().contains(FaultPrerequisite.OBJECT_STORE);
   }
 
-  private WorkloadOptions workloadOptions(TestCluster cluster, Props props, Pace pace) {
+  private WorkloadOptions workloadOptions(
+      TestCluster cluster, RunResources props, MachineSlowdown pace) {
     WorkloadOptions base = WorkloadOptions.of(options.seed()).preparingInto(props.jails());
     base = base.withCallsPerSecond(pace.slow(options.callsPerSecond()));
     // Clients must not read files on a disk that may lose its power.
@@ -219,7 +227,7 @@ final class ChaosRun {
   }
 
   /** Checks that there is a leader, all nodes are ready and caught up, and a write succeeds. */
-  private Verdict healed(TestCluster cluster, Workload workload, Pace pace) {
+  private Verdict healed(TestCluster cluster, Workload workload, MachineSlowdown pace) {
     long begin = nanoClock.getAsLong();
     Duration most = pace.stretch(CANARY_MAX);
     try {

@@ -2,7 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 
 import dev.assetmanagerd.clustertests.chaos.agent.AgentRuns;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
-import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
+import dev.assetmanagerd.clustertests.chaos.agent.SaveRun;
 import dev.assetmanagerd.clustertests.chaos.agent.VmRun;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
@@ -121,7 +121,7 @@ public final class Main implements Callable<Integer> {
       AgentScenario.named("agent").forEach(n -> System.out.printf("%-20s %s%n", n.id(), n.does()));
       System.out.printf(
           "%-20s %s%n",
-          PauseRun.ID, "pauses and resumes VMs, while agents and nodes die at every step");
+          SaveRun.ID, "pauses and resumes VMs, while agents and nodes die at every step");
       System.out.printf("%-20s %s%n", VmRun.ID, "checks the six rules of VMs in partitions");
       return 0;
     }
@@ -129,7 +129,8 @@ public final class Main implements Callable<Integer> {
       long seed = chosenSeed.orElse(anySeed);
       names =
           names.stream()
-              .flatMap(name -> name.equals("ci") ? Rotation.of(seed).stream() : Stream.of(name))
+              .flatMap(
+                  name -> name.equals("ci") ? ScenarioRotation.of(seed).stream() : Stream.of(name))
               .toList();
       System.out.printf("seed %d: %s%n", seed, String.join(" ", names));
     }
@@ -170,17 +171,17 @@ public final class Main implements Callable<Integer> {
   }
 
   private Ended pauses(long seed, Optional<PlantedBug> planted) {
-    String name = planted.map(one -> one.id() + " in ").orElse("") + PauseRun.ID + ", seed " + seed;
+    String name = planted.map(one -> one.id() + " in ").orElse("") + SaveRun.ID + ", seed " + seed;
     return caught(
         name,
         () -> {
           Path directory = Files.createTempDirectory(Files.createDirectories(target()), "pauses-");
           if (planted.isEmpty()) {
-            return ended(name, PauseRun.run(directory, pauses, seed, Optional.empty()));
+            return ended(name, SaveRun.run(directory, pauses, seed, Optional.empty()));
           }
           Path classes = directory.resolve("planted");
           PlantedClasses.compile(planted.get(), ChaosOptions.root(), classes);
-          AgentRuns.Result result = PauseRun.run(directory, pauses, seed, Optional.of(classes));
+          AgentRuns.Result result = SaveRun.run(directory, pauses, seed, Optional.of(classes));
           boolean found =
               planted.get().isSeenIn(result.notKept().stream().map(Verdict::check).toList());
           return new Ended(
@@ -204,7 +205,7 @@ public final class Main implements Callable<Integer> {
     List<Callable<Ended>> runs = new ArrayList<>();
     long first = chosenSeed.orElse(anySeed);
     for (long s : LongStream.range(first, first + seeds).toArray()) {
-      if (names.contains(PauseRun.ID) || names.contains("all")) {
+      if (names.contains(SaveRun.ID) || names.contains("all")) {
         runs.add(() -> pauses(s, Optional.empty()));
       }
       if (names.contains(VmRun.ID) || names.contains("all")) {
@@ -329,7 +330,7 @@ public final class Main implements Callable<Integer> {
         bug.isEmpty() ? List.of(PlantedBug.values()) : List.of(PlantedBug.named(bug));
     for (PlantedBug planted : wanted) {
       long its = chosenSeed.orElse(PlantedBug.SEED);
-      if (planted.scenario().equals(PauseRun.ID)) {
+      if (planted.scenario().equals(SaveRun.ID)) {
         runs.add(() -> pauses(its, Optional.of(planted)));
         continue;
       }
@@ -366,7 +367,7 @@ public final class Main implements Callable<Integer> {
         .flatMap(
             name ->
                 switch (name) {
-                  case PauseRun.ID, VmRun.ID -> Stream.<Scenario>empty();
+                  case SaveRun.ID, VmRun.ID -> Stream.<Scenario>empty();
                   case "all" -> Nemeses.all().stream().map(Scenario::of);
                   default ->
                       AgentScenario.named(name).isEmpty()

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
-import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
+import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import java.util.EnumSet;
@@ -55,7 +55,7 @@ record Scenario(String id, List<Nemesis> nemeses) {
                     .findFirst());
   }
 
-  private static Optional<String> anotherCluster(Need need) {
+  private static Optional<String> anotherCluster(FaultPrerequisite need) {
     return switch (need) {
       case SLOW_LINES ->
           Optional.of("hosts with links that can be cut have no slow lines between them");
@@ -80,8 +80,8 @@ record Scenario(String id, List<Nemesis> nemeses) {
   }
 
   /** Returns the equipment that the nemeses need. */
-  Set<Need> needs() {
-    Set<Need> needs = EnumSet.noneOf(Need.class);
+  Set<FaultPrerequisite> needs() {
+    Set<FaultPrerequisite> needs = EnumSet.noneOf(FaultPrerequisite.class);
     nemeses.forEach(nemesis -> needs.addAll(nemesis.needs()));
     return needs;
   }

@@ -13,7 +13,7 @@ import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.workload.AssetSpec.Content;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.Ended;
@@ -35,10 +35,10 @@ final class AssetSteps {
   private static final Map<String, String> STALE =
       Map.of("assetmanager-consistency", "stale; max-age=60s");
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
 
-  AssetSteps(Ground ground, Caller caller) {
+  AssetSteps(WorkloadState ground, Caller caller) {
     this.ground = ground;
     this.caller = caller;
   }
@@ -141,7 +141,7 @@ final class AssetSteps {
     }
     Matcher references = REFERENCES.matcher(answer.getMessage());
     return Value.stillLeased(
-        id, references.find() ? Integer.parseInt(references.group(1)) : Seen.NOT_SAID);
+        id, references.find() ? Integer.parseInt(references.group(1)) : ObservedAsset.NOT_SAID);
   }
 
   /** Collects assets that were not used for this many seconds. */
@@ -210,16 +210,16 @@ final class AssetSteps {
                     answer.message().getNextPageToken().isEmpty()));
   }
 
-  private List<Seen> ours(List<Asset> assets) {
+  private List<ObservedAsset> ours(List<Asset> assets) {
     return assets.stream()
         .filter(asset -> ground.catalogue().find(asset.getId()) != null)
         .map(AssetSteps::seen)
         .toList();
   }
 
-  static Seen seen(Asset asset) {
+  static ObservedAsset seen(Asset asset) {
     String status = asset.getStatus().name();
-    return new Seen(
+    return new ObservedAsset(
         asset.getId(),
         status.substring("ASSET_STATUS_".length()),
         asset.getReferenceCount(),

@@ -25,7 +25,7 @@ final class Catalogue {
   /** The number of permanent blobs that assets can be registered for. */
   static final int ANCHORS = 4;
 
-  /** The number of assets that only the {@link Racers} use. */
+  /** The number of assets that only the {@link PrepareRaceClients} use. */
   static final int CONTESTED = 14;
 
   private static final int HOT_MAX = 10;
@@ -105,7 +105,7 @@ final class Catalogue {
     return anchors;
   }
 
-  /** Returns the assets of the {@link Racers}: kernels and disk images in turn. */
+  /** Returns the assets of the {@link PrepareRaceClients}: kernels and disk images in turn. */
   List<AssetSpec> contested() {
     return List.copyOf(contested);
   }

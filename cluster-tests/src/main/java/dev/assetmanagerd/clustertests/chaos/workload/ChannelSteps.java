@@ -35,15 +35,16 @@ final class ChannelSteps {
   /** Without a rest, the next change would replace a waiting move before the leader makes it. */
   private static final long REST_MAX_MILLIS = 4_000;
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
-  private final Shelf shelf;
+  private final MetadataClientAssets shelf;
   private final PreparedBytes files;
 
   /** The revision in the last answer. The other client may have moved the channel since. */
   private long revision;
 
-  ChannelSteps(Ground ground, Caller caller, Shelf shelf, PreparedBytes files) {
+  ChannelSteps(
+      WorkloadState ground, Caller caller, MetadataClientAssets shelf, PreparedBytes files) {
     this.ground = ground;
     this.caller = caller;
     this.shelf = shelf;

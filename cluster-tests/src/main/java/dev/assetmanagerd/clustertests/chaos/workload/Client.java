@@ -26,13 +26,13 @@ final class Client implements Runnable {
    */
   record Ending(CountDownLatch stop, java.util.function.BooleanSupplier release) {}
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final AssetSteps assets;
   private final LeaseSteps leases;
   private final SessionSteps session;
   private final Optional<PrepareSteps> prepares;
-  private final Mix mix;
+  private final WeightedSteps mix;
   private final Ending ending;
   private final Deque<AssetSpec> wanted = new ArrayDeque<>();
 
@@ -40,7 +40,7 @@ final class Client implements Runnable {
    * @param name the host or VM that holds its leases
    * @param number number of the client, which decides which assets it creates first
    */
-  Client(Ground ground, Caller caller, String name, int number, Ending ending) {
+  Client(WorkloadState ground, Caller caller, String name, int number, Ending ending) {
     this.ground = ground;
     this.caller = caller;
     this.ending = ending;
@@ -49,7 +49,8 @@ final class Client implements Runnable {
     this.session = new SessionSteps(ground, caller, name);
     this.prepares =
         ground.options().jails().map(jails -> new PrepareSteps(ground, caller, jails, name));
-    this.mix = prepares.isPresent() ? Mix.ofAll() : Mix.ofAll().without(Step.PREPARE);
+    this.mix =
+        prepares.isPresent() ? WeightedSteps.ofAll() : WeightedSteps.ofAll().without(Step.PREPARE);
     ground.catalogue().share(number, ground.options().clients()).stream()
         .limit(WANTED_MAX)
         .forEach(wanted::addLast);

@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.workload;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.clustertests.chaos.check.FinalState;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.LeaseLists;
@@ -42,8 +42,8 @@ final class FinalStates {
     }
   }
 
-  private static Map<String, Seen> assets(AssetClient client) throws CallFailedException {
-    Map<String, Seen> assets = new HashMap<>();
+  private static Map<String, ObservedAsset> assets(AssetClient client) throws CallFailedException {
+    Map<String, ObservedAsset> assets = new HashMap<>();
     for (Asset asset : client.listWithFiles(AssetStatus.ASSET_STATUS_AVAILABLE)) {
       assets.put(asset.getId(), AssetSteps.seen(asset));
     }

@@ -60,7 +60,7 @@ public final class ImageClient implements Runnable {
    */
   private record Turn(Image image, BiConsumer<Image, String> action) {}
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final ImageSources sources;
   private final ImageSteps steps;
@@ -75,7 +75,7 @@ public final class ImageClient implements Runnable {
    * @param healed whether the faults are over; asked after the stop
    */
   ImageClient(
-      Ground ground,
+      WorkloadState ground,
       Caller caller,
       ImageSources sources,
       CountDownLatch stop,
@@ -113,15 +113,15 @@ public final class ImageClient implements Runnable {
     String channel = ground.catalogue().run() + "/images";
     List<Image> standIns = List.of(standIn(large), standIn(small));
     repeat(() -> new ImageSteps(ground, patient, sources).add(stored).isEmpty());
-    Curators.shelter(patient, channel, stored.id());
+    MetadataClients.shelter(patient, channel, stored.id());
     caller.turnAway();
     for (Image image : standIns) {
       // Registering a URL fills the cache of the node that is called.
       repeat(() -> steps.add(image).isEmpty());
-      Curators.shelter(patient, channel, image.id());
+      MetadataClients.shelter(patient, channel, image.id());
       caller.turnAway();
     }
-    Curators.shelter(patient, channel, lasting);
+    MetadataClients.shelter(patient, channel, lasting);
     standIns.forEach(this::purge);
   }
 

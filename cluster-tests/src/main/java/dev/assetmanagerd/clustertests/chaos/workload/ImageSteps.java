@@ -43,13 +43,13 @@ final class ImageSteps {
   private static final Set<Host.State> PREFETCHING =
       Set.of(Host.State.STATE_QUEUED, Host.State.STATE_FETCHING, Host.State.STATE_COPYING);
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final ImageSources sources;
   private final String holder;
   private int prepares;
 
-  ImageSteps(Ground ground, Caller caller, ImageSources sources) {
+  ImageSteps(WorkloadState ground, Caller caller, ImageSources sources) {
     this.ground = ground;
     this.caller = caller;
     this.sources = sources;

@@ -8,10 +8,10 @@ import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetResponse;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.workload.Caller.Wording;
-import dev.assetmanagerd.clustertests.chaos.workload.Pocket.Lease;
+import dev.assetmanagerd.clustertests.chaos.workload.ClientLeases.Lease;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.End;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.Ended;
 import dev.assetmanagerd.clustertests.client.LeaseBook.Held;
@@ -41,15 +41,15 @@ final class LeaseSteps {
   private static final int TTL_SECONDS_MORE = 6;
   private static final Duration LAST_RELEASE_MAX = Duration.ofSeconds(15);
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final String holder;
-  private final Pocket pocket = new Pocket();
+  private final ClientLeases pocket = new ClientLeases();
 
   /** Releases with unknown outcome, by idempotency key. */
   private final Map<String, Lease> doubtful = new LinkedHashMap<>();
 
-  LeaseSteps(Ground ground, Caller caller, String holder) {
+  LeaseSteps(WorkloadState ground, Caller caller, String holder) {
     this.ground = ground;
     this.caller = caller;
     this.holder = holder;
@@ -138,7 +138,7 @@ final class LeaseSteps {
   static Value granted(AcquireLeasesResponse answer) {
     Map<String, String> leases = new LinkedHashMap<>();
     answer.getLeasesList().forEach(lease -> leases.put(lease.getAssetId(), lease.getId()));
-    List<Seen> seen = answer.getAssetsList().stream().map(AssetSteps::seen).toList();
+    List<ObservedAsset> seen = answer.getAssetsList().stream().map(AssetSteps::seen).toList();
     return Value.granted(seen, leases);
   }
 

@@ -6,7 +6,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.End;
@@ -40,13 +40,13 @@ final class PrepareSteps {
   private static final double PAIR_SHARE = 0.3;
   private static final byte[] GUEST_BYTES = "guest".getBytes(StandardCharsets.US_ASCII);
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final Path jail;
   private final String holder;
   private int calls;
 
-  PrepareSteps(Ground ground, Caller caller, Path jails, String holder) {
+  PrepareSteps(WorkloadState ground, Caller caller, Path jails, String holder) {
     this.ground = ground;
     this.caller = caller;
     this.jail = jails.resolve(holder);
@@ -135,14 +135,14 @@ final class PrepareSteps {
     PrepareAssetsResponse message = answer.message();
     List<String> ids =
         names.stream().map(name -> message.getChannelAssetsOrDefault(name, name)).toList();
-    List<Seen> seen = new ArrayList<>();
+    List<ObservedAsset> seen = new ArrayList<>();
     for (String id : ids) {
       AssetSpec asset = ground.catalogue().find(id);
       if (asset == null || !message.containsAssetPaths(id)) {
         ground.violations().violated(names + " was prepared, and the answer is " + message);
       } else {
         Path file = Path.of(message.getAssetPathsOrThrow(id));
-        seen.add(Seen.available(id, Seen.NOT_SAID, look(asset, file)));
+        seen.add(ObservedAsset.available(id, ObservedAsset.NOT_SAID, look(asset, file)));
       }
     }
     Map<String, String> leases = leases(answer.headers());

@@ -26,12 +26,12 @@ final class PreparedBytes {
    */
   record Prepared(String asset, String sha256) {}
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final String holder;
   private int calls;
 
-  PreparedBytes(Ground ground, Caller caller, String holder) {
+  PreparedBytes(WorkloadState ground, Caller caller, String holder) {
     this.ground = ground;
     this.caller = caller;
     this.holder = holder;

@@ -81,7 +81,7 @@ final class RecordedCalls {
   private final UnaryCaller caller;
   private final Supplier<List<Node>> nodes;
   private final HistoryWriter history;
-  private final Tally tally;
+  private final SuccessCounts tally;
   private final Duration callMax;
   private final SplittableRandom random;
   private final CountDownLatch abort;
@@ -97,7 +97,7 @@ final class RecordedCalls {
       UnaryCaller caller,
       Supplier<List<Node>> nodes,
       HistoryWriter history,
-      Tally tally,
+      SuccessCounts tally,
       Duration callMax,
       SplittableRandom random,
       CountDownLatch abort) {

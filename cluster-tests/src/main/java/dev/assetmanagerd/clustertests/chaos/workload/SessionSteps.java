@@ -28,13 +28,13 @@ final class SessionSteps {
   private static final int GRACE_SECONDS = 2;
   private static final Duration LAST_CLOSE_MAX = Duration.ofSeconds(15);
 
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final String holder;
   private int sessions;
   private Optional<String> open = Optional.empty();
 
-  SessionSteps(Ground ground, Caller caller, String holder) {
+  SessionSteps(WorkloadState ground, Caller caller, String holder) {
     this.ground = ground;
     this.caller = caller;
     this.holder = holder;

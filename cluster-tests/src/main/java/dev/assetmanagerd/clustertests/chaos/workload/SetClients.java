@@ -56,7 +56,7 @@ final class SetClients implements Runnable {
    * @param threads has a free thread for the second client
    */
   SetClients(
-      Ground ground,
+      WorkloadState ground,
       List<Caller> callers,
       SetChecks checks,
       Executor threads,

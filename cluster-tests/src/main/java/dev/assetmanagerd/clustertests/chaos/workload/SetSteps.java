@@ -37,11 +37,11 @@ import java.util.Objects;
 
 /** The calls with which one client makes, reads, prepares and deletes sets. For one thread. */
 final class SetSteps {
-  private final Ground ground;
+  private final WorkloadState ground;
   private final Caller caller;
   private final SetChecks checks;
 
-  SetSteps(Ground ground, Caller caller, SetChecks checks) {
+  SetSteps(WorkloadState ground, Caller caller, SetChecks checks) {
     this.ground = ground;
     this.caller = caller;
     this.checks = checks;

@@ -32,7 +32,7 @@ final class UndeleteSteps {
   private static final int WAIT_WINDOWS = 3;
 
   private final Caller caller;
-  private final Shelf shelf;
+  private final MetadataClientAssets shelf;
   private final PreparedBytes files;
   private final String id;
   private final boolean alone;
@@ -42,7 +42,8 @@ final class UndeleteSteps {
    * @param alone whether no other client changes the asset. Only then does this one let windows
    *     end, and delete with {@code now}.
    */
-  UndeleteSteps(Caller caller, Shelf shelf, PreparedBytes files, String id, boolean alone) {
+  UndeleteSteps(
+      Caller caller, MetadataClientAssets shelf, PreparedBytes files, String id, boolean alone) {
     this.caller = caller;
     this.shelf = shelf;
     this.files = files;

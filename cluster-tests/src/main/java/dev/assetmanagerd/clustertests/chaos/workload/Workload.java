@@ -57,10 +57,10 @@ public final class Workload implements AutoCloseable {
   private static final int BEACON_ANCHOR = 1;
 
   private final WorkloadOptions options;
-  private final Anchors anchors;
-  private final Curators curators;
+  private final PermanentAssets anchors;
+  private final MetadataClients curators;
   private final Violations violations;
-  private final Tally tally;
+  private final SuccessCounts tally;
   private final Set<String> closedSessions;
   private final CountDownLatch stop = new CountDownLatch(1);
   private final CountDownLatch abort;
@@ -72,10 +72,10 @@ public final class Workload implements AutoCloseable {
 
   private Workload(
       WorkloadOptions options,
-      Anchors anchors,
-      Curators curators,
+      PermanentAssets anchors,
+      MetadataClients curators,
       Violations violations,
-      Tally tally,
+      SuccessCounts tally,
       CountDownLatch abort,
       Set<String> closedSessions) {
     this.options = options;
@@ -88,10 +88,10 @@ public final class Workload implements AutoCloseable {
     this.threads =
         Executors.newFixedThreadPool(
             options.clients()
-                + Beacon.WRITERS
-                + Beacon.READERS
-                + Curators.CLIENTS
-                + Racers.CLIENTS
+                + StaleReadProbe.WRITERS
+                + StaleReadProbe.READERS
+                + MetadataClients.CLIENTS
+                + PrepareRaceClients.CLIENTS
                 + SetClients.CLIENTS
                 + 1); // the ImageClient
   }
@@ -118,14 +118,14 @@ public final class Workload implements AutoCloseable {
     String run = "w" + UUID.randomUUID().toString().substring(0, RUN_ID_CHARS);
     Catalogue catalogue = new Catalogue(run, options.assets(), random.split());
     Violations violations = new Violations(CheckNames.BYTES);
-    Tally tally = new Tally();
+    SuccessCounts tally = new SuccessCounts();
     CountDownLatch abort = new CountDownLatch(1);
     Crew crew = new Crew(options, run, nodes, history, tally, abort);
-    Anchors anchors =
-        new Anchors(crew.caller(options.clients(), random.split()), catalogue, book, run);
+    PermanentAssets anchors =
+        new PermanentAssets(crew.caller(options.clients(), random.split()), catalogue, book, run);
     List<Asset> brought = anchors.bring();
-    Ground ground =
-        new Ground(
+    WorkloadState ground =
+        new WorkloadState(
             options,
             catalogue,
             brought,
@@ -135,14 +135,15 @@ public final class Workload implements AutoCloseable {
             ConcurrentHashMap.newKeySet());
     int first = options.clients() + 1; // numbers after those of the clients and the anchors' caller
     SplittableRandom curatorRandom = new SplittableRandom(Long.reverse(options.seed()));
-    int keeper = first + Beacon.PROCESSES;
-    Curators curators = Curators.setUp(ground, crew.caller(keeper, curatorRandom.split()));
+    int keeper = first + StaleReadProbe.PROCESSES;
+    MetadataClients curators =
+        MetadataClients.setUp(ground, crew.caller(keeper, curatorRandom.split()));
     anchors.letSomeEnd(stopwatch);
     Workload workload =
         new Workload(options, anchors, curators, violations, tally, abort, ground.closedSessions());
     Client.Ending ending = new Client.Ending(workload.stop, () -> workload.release);
     if (options.jails().isPresent()) {
-      int process = keeper + 1 + Curators.CLIENTS + Racers.CLIENTS;
+      int process = keeper + 1 + MetadataClients.CLIENTS + PrepareRaceClients.CLIENTS;
       Caller caller =
           crew.caller(
               process,
@@ -171,8 +172,8 @@ public final class Workload implements AutoCloseable {
       workload.running.add(
           workload.threads.submit(new Client(ground, caller, run + "-c" + i, i, ending)));
     }
-    Beacon beacon =
-        new Beacon(
+    StaleReadProbe beacon =
+        new StaleReadProbe(
             anchors.id(BEACON_ANCHOR),
             nodes,
             book,
@@ -180,26 +181,31 @@ public final class Workload implements AutoCloseable {
             (thread, at, attemptMax, patience) ->
                 crew.caller(first + thread, at, attemptMax, patience, beaconRandom.split()));
     beacon.tasks().forEach(task -> workload.running.add(workload.threads.submit(task)));
-    for (int i = 0; i < Curators.CLIENTS; i++) {
+    for (int i = 0; i < MetadataClients.CLIENTS; i++) {
       Caller caller =
           crew.caller(
               keeper + 1 + i,
               nodes,
-              Curators.ATTEMPT_MAX,
+              MetadataClients.ATTEMPT_MAX,
               options.patience(),
               curatorRandom.split());
       workload.running.add(workload.threads.submit(curators.task(i, caller, workload.stop)));
     }
     if (options.jails().isPresent()) {
       List<Caller> callers = new ArrayList<>();
-      for (int i = 0; i < Racers.CLIENTS; i++) {
-        int process = keeper + 1 + Curators.CLIENTS + i;
+      for (int i = 0; i < PrepareRaceClients.CLIENTS; i++) {
+        int process = keeper + 1 + MetadataClients.CLIENTS + i;
         callers.add(
             crew.caller(
-                process, nodes, Curators.ATTEMPT_MAX, options.patience(), curatorRandom.split()));
+                process,
+                nodes,
+                MetadataClients.ATTEMPT_MAX,
+                options.patience(),
+                curatorRandom.split()));
       }
       workload.running.add(
-          workload.threads.submit(new Racers(ground, callers, workload.threads, workload.stop)));
+          workload.threads.submit(
+              new PrepareRaceClients(ground, callers, workload.threads, workload.stop)));
     }
     return workload;
   }
@@ -210,7 +216,7 @@ public final class Workload implements AutoCloseable {
       String run,
       Supplier<List<Node>> nodes,
       HistoryWriter history,
-      Tally tally,
+      SuccessCounts tally,
       CountDownLatch abort,
       UnaryCaller grpc,
       UnaryCaller connect) {
@@ -219,7 +225,7 @@ public final class Workload implements AutoCloseable {
         String run,
         Supplier<List<Node>> nodes,
         HistoryWriter history,
-        Tally tally,
+        SuccessCounts tally,
         CountDownLatch abort) {
       this(options, run, nodes, history, tally, abort, new GrpcCaller(), new ConnectCaller());
     }

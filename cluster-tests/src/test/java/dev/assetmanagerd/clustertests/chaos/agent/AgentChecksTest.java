@@ -7,7 +7,7 @@ import com.google.protobuf.Empty;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Failure;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Pace;
+import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import dev.assetmanagerd.lease.v1.Lease;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -36,7 +36,7 @@ class AgentChecksTest {
     server.start();
     try {
       URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
-      MetaldClient client = new MetaldClient(uri, new Pace(10));
+      MetaldClient client = new MetaldClient(uri, new MachineSlowdown(10));
       var unused = client.call("AcquireAsset", Empty.getDefaultInstance());
 
       assertThatThrownBy(() -> client.call("AcquireAsset", Empty.getDefaultInstance()))

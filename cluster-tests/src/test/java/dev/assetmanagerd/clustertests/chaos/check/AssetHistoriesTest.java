@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Result;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.time.Duration;
 import java.util.List;
@@ -190,7 +190,7 @@ final class AssetHistoriesTest {
 
   @Test
   void twoEffectsOfOneKeyAreRejected() {
-    Value answer = Value.granted(Seen.available(Script.ASSET, 1, ""), "l1");
+    Value answer = Value.granted(ObservedAsset.available(Script.ASSET, 1, ""), "l1");
     Script repeated =
         registered()
             .key("k")
@@ -205,7 +205,7 @@ final class AssetHistoriesTest {
 
   @Test
   void withoutAKeyEachAttemptMayTakeEffect() {
-    Value answer = Value.granted(Seen.available(Script.ASSET, 2, ""), "l1");
+    Value answer = Value.granted(ObservedAsset.available(Script.ASSET, 2, ""), "l1");
     Script twice =
         registered()
             .call(1, 20, 30, Kind.ACQUIRE, List.of(Script.ASSET), Input.NONE, Script.ok(answer), 1);
@@ -273,7 +273,7 @@ final class AssetHistoriesTest {
 
   private static Script withSession() {
     Input session = Input.NONE.withSession("s");
-    Value answer = Value.granted(Seen.available(Script.ASSET, 1, ""), "l1");
+    Value answer = Value.granted(ObservedAsset.available(Script.ASSET, 1, ""), "l1");
     return registered()
         .call(
             1,
@@ -306,7 +306,7 @@ final class AssetHistoriesTest {
   @Test
   void completeListContainsEveryExistingAsset() {
     List<String> both = List.of("a", "b");
-    Value onlyA = Value.listed(List.of(Seen.available("a", 0, "")), true);
+    Value onlyA = Value.listed(List.of(ObservedAsset.available("a", 0, "")), true);
     assertAccepted(registered().call(1, 20, 30, Kind.LIST, both, Input.NONE, Script.ok(onlyA), 0));
     Value nothing = Value.listed(List.of(), true);
     assertRejected(
@@ -333,7 +333,7 @@ final class AssetHistoriesTest {
   void leasesOfOneCallAreCheckedForEachAsset() {
     Value both =
         Value.granted(
-            List.of(Seen.available("a", 1, ""), Seen.available("b", 1, "")),
+            List.of(ObservedAsset.available("a", 1, ""), ObservedAsset.available("b", 1, "")),
             Map.of("a", "la", "b", "lb"));
     assertRejected(
         registered()
@@ -360,7 +360,7 @@ final class AssetHistoriesTest {
     }
     hard.get(50, 2000, 2010, 41);
     Verdict verdict =
-        new LinearizabilityCheck(new Budget(Duration.ofMillis(100), 1 << 20), 1)
+        new LinearizabilityCheck(new SearchBudget(Duration.ofMillis(100), 1 << 20), 1)
             .check(hard.history());
     assertThat(verdict.result()).isEqualTo(Result.UNDECIDED);
     assertThat(verdict.findings().get(0).what()).contains("no answer with");

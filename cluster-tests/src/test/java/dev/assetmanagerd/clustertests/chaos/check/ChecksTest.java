@@ -8,8 +8,8 @@ import dev.assetmanagerd.clustertests.chaos.history.FaultEvent;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.time.Duration;
 import java.util.List;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests of all checks except linearizability. */
 final class ChecksTest {
-  private static final Seen THERE = Seen.available(Script.ASSET, 0, "");
+  private static final ObservedAsset THERE = ObservedAsset.available(Script.ASSET, 0, "");
   private static final FinalState NOTHING = new FinalState(Map.of(), Set.of());
 
   private static FinalState assetWith(String... leases) {
@@ -76,13 +76,13 @@ final class ChecksTest {
     nothing.call(1, 20, 30, Kind.COLLECT, Script.ASSET, Input.NONE, Script.ok(Value.DONE));
     assertNothingLost(nothing, assetWith());
     Script it = new Script().register(0, 0, 10);
-    Value taken = Value.of(new Seen(Script.ASSET, "DELETING", 0, ""));
+    Value taken = Value.of(new ObservedAsset(Script.ASSET, "DELETING", 0, ""));
     it.call(1, 20, 30, Kind.COLLECT, Script.ASSET, Input.NONE, Script.ok(taken));
     assertLost(it, assetWith());
   }
 
   private static Outcome granted(String lease) {
-    return Script.ok(Value.granted(Seen.available(Script.ASSET, 1, ""), lease));
+    return Script.ok(Value.granted(ObservedAsset.available(Script.ASSET, 1, ""), lease));
   }
 
   @Test
@@ -138,7 +138,7 @@ final class ChecksTest {
     writes(handedOver, 1850, 3200);
     handedOver.renew(1, 3200, 3210, "l1", 1000, true);
     assertThat(new LeaseLifeCheck().check(handedOver.history()).findings()).isEmpty();
-    Leaderless leaderless = Leaderless.of(handedOver.history());
+    LeaderlessTime leaderless = LeaderlessTime.of(handedOver.history());
     assertThat(leaderless.nanos(0, ms(3000))).isEqualTo(ms(1860 - 1410));
     assertThat(leaderless.nanos(ms(1500), ms(1600))).isEqualTo(ms(100));
     assertThat(leaderless.nanos(ms(100), ms(1400))).isZero();
@@ -165,9 +165,10 @@ final class ChecksTest {
       script.get(2, i, i + 1, 0);
     }
     script.fault(100, true, true).fault(200, false, true);
-    assertThat(new EnoughCheck().check(script.history()).result()).isEqualTo(Result.UNDECIDED);
+    assertThat(new SufficientActivityCheck().check(script.history()).result())
+        .isEqualTo(Result.UNDECIDED);
     script.fault(300, true, true).fault(400, false, true);
-    assertThat(new EnoughCheck().check(script.history()).isKept()).isTrue();
+    assertThat(new SufficientActivityCheck().check(script.history()).isKept()).isTrue();
     Script onlyReads = new Script();
     for (int at = 0; at < 4; at++) {
       onlyReads.fault(at, at % 2 == 0, true);
@@ -176,7 +177,7 @@ final class ChecksTest {
     for (int i = 0; i < 20; i++) {
       onlyReads.get(2, i, i + 1, 0);
     }
-    assertThat(new EnoughCheck().check(onlyReads.history()).findings())
+    assertThat(new SufficientActivityCheck().check(onlyReads.history()).findings())
         .singleElement()
         .asString()
         .contains("99 acknowledged writes");
@@ -299,7 +300,7 @@ final class ChecksTest {
         Kind.REGISTER,
         "b",
         Input.NONE.withContent("c1"),
-        Script.ok(Value.of(Seen.available("b", 0, "c1"))));
+        Script.ok(Value.of(ObservedAsset.available("b", 0, "c1"))));
     sharing.call(1, 10, 15, Kind.DELETE, "b", Input.NONE, Script.ok(Value.wasDeleted()));
     assertThat(unexpected(sharing)).isEmpty();
   }
@@ -338,7 +339,7 @@ final class ChecksTest {
                 new FaultEvent("object store", false, List.of(), "flipped", true, 2_000_000_000L)));
 
     assertThat(history.calls())
-        .map(call -> Refusals.readFlippedBits(call, history))
+        .map(call -> AllowedErrorCodes.readFlippedBits(call, history))
         .containsExactly(false, true, false);
   }
 
@@ -385,7 +386,10 @@ final class ChecksTest {
     Script right = new Script().register(0, 0, 10).acquire(1, 20, 30, "l1", 1).get(2, 40, 50, 1);
     assertThat(
             HistoryChecks.all(
-                right.history(), Optional.of(assetWith("l1")), Duration.ofSeconds(1), Budget.USUAL))
+                right.history(),
+                Optional.of(assetWith("l1")),
+                Duration.ofSeconds(1),
+                SearchBudget.USUAL))
         .hasSize(10)
         .allMatch(Verdict::isKept);
   }

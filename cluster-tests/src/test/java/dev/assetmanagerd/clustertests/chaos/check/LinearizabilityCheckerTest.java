@@ -134,7 +134,8 @@ final class LinearizabilityCheckerTest {
   }
 
   private static <S, I> boolean found(Model<S, I> model, List<Operation<I>> history) {
-    Linearization<I> answer = new LinearizabilityChecker<>(model).check(history, Budget.USUAL);
+    Linearization<I> answer =
+        new LinearizabilityChecker<>(model).check(history, SearchBudget.USUAL);
     if (answer instanceof Linearization.Found<I> found) {
       assertExplains(model, history, found.order());
       return true;

@@ -6,7 +6,7 @@ import dev.assetmanagerd.clustertests.chaos.check.SimulatedHistoriesTest.PlainMo
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Result;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.SplittableRandom;
 import java.util.concurrent.ThreadLocalRandom;
@@ -90,11 +90,13 @@ final class OutagesTest {
     int compared = 0;
     int right = 0;
     for (long seed = first; seed < first + HISTORIES; seed++) {
-      for (AssetHistory asset : Projection.of(anyScript(new SplittableRandom(seed)).history())) {
+      for (AssetHistory asset :
+          HistoryByAsset.of(anyScript(new SplittableRandom(seed)).history())) {
         if (asset.operations().stream().filter(Operation::optional).count() <= OPTIONAL_MAX) {
           AssetModel model = new AssetModel(asset.table());
           boolean expected = BruteForce.isLinearizable(new PlainModel(model), asset.operations());
-          assertThat(new LinearizabilityChecker<>(model).check(asset.operations(), Budget.USUAL))
+          assertThat(
+                  new LinearizabilityChecker<>(model).check(asset.operations(), SearchBudget.USUAL))
               .as("seed %d: %s", seed, asset.operations())
               .isInstanceOf(expected ? Linearization.Found.class : Linearization.Violation.class);
           compared++;
@@ -160,6 +162,6 @@ final class OutagesTest {
   }
 
   private static Value counted(int references) {
-    return Value.of(Seen.available(Script.ASSET, references, ""));
+    return Value.of(ObservedAsset.available(Script.ASSET, references, ""));
   }
 }

@@ -3,11 +3,11 @@ package dev.assetmanagerd.clustertests.chaos.check;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.clustertests.chaos.check.PrepareRaces.Rival;
-import dev.assetmanagerd.clustertests.chaos.history.Amounts;
+import dev.assetmanagerd.clustertests.chaos.history.ActivityCounts;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import dev.assetmanagerd.clustertests.chaos.report.Summary;
@@ -23,7 +23,8 @@ final class PrepareRacesTest {
   private static final List<String> CANDIDATES = List.of("a", "b");
 
   private static Value file(String asset, String content, Map<String, String> facts) {
-    List<Seen> seen = List.of(Seen.available(asset, Seen.NOT_SAID, content));
+    List<ObservedAsset> seen =
+        List.of(ObservedAsset.available(asset, ObservedAsset.NOT_SAID, content));
     return new Value(seen, Map.of(), List.of(), false, false, facts);
   }
 
@@ -64,7 +65,7 @@ final class PrepareRacesTest {
 
   private static List<String> broken(Script script) {
     return HistoryChecks.all(
-            script.history(), Optional.empty(), Duration.ofMinutes(1), Budget.USUAL)
+            script.history(), Optional.empty(), Duration.ofMinutes(1), SearchBudget.USUAL)
         .stream()
         .filter(verdict -> !verdict.isKept())
         .map(Verdict::check)
@@ -175,14 +176,14 @@ final class PrepareRacesTest {
   @Test
   void prepareWithoutLeasesIsNoAcknowledgedWrite() {
     Script script = prepare(registered(), placed("c1")).delete(0, 1000, 1010);
-    assertThat(Amounts.of(script.history()).writes()).isEqualTo(2);
+    assertThat(ActivityCounts.of(script.history()).writes()).isEqualTo(2);
     assertThat(WriteGaps.of(script.history()).longest()).isEqualTo(Duration.ofSeconds(1));
-    assertThat(Leaderless.of(script.history()).nanos(10_000_000, 20_000_000)).isPositive();
+    assertThat(LeaderlessTime.of(script.history()).nanos(10_000_000, 20_000_000)).isPositive();
   }
 
   @Test
   void onlyChangesOfItsAssetDuringAPrepareCount() {
-    Value took = Value.listed(List.of(Seen.available("b", 0, "")), false);
+    Value took = Value.listed(List.of(ObservedAsset.available("b", 0, "")), false);
     Script script =
         prepareByChannel(movedAt(110).delete(0, 130, 140), target("a", "c1"))
             .call(2, 150, 160, Kind.COLLECT, CANDIDATES, Input.NONE, Script.ok(took), 0)

@@ -5,8 +5,8 @@ import dev.assetmanagerd.clustertests.chaos.history.FaultEvent;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -85,7 +85,7 @@ final class Script {
   }
 
   Script register(int process, long from, long to, String content) {
-    Seen seen = Seen.available(ASSET, Seen.NOT_SAID, content);
+    ObservedAsset seen = ObservedAsset.available(ASSET, ObservedAsset.NOT_SAID, content);
     return call(
         process,
         from,
@@ -101,7 +101,7 @@ final class Script {
   }
 
   Script acquire(int process, long from, long to, String lease, int references, long ttlMillis) {
-    Value value = Value.granted(Seen.available(ASSET, references, ""), lease);
+    Value value = Value.granted(ObservedAsset.available(ASSET, references, ""), lease);
     return call(
         process, from, to, Kind.ACQUIRE, ASSET, Input.NONE.withTtlMillis(ttlMillis), ok(value));
   }
@@ -153,7 +153,7 @@ final class Script {
   }
 
   Script get(int process, long from, long to, int references, String content) {
-    Value value = Value.of(Seen.available(ASSET, references, content));
+    Value value = Value.of(ObservedAsset.available(ASSET, references, content));
     return call(process, from, to, Kind.GET, ASSET, Input.NONE, ok(value));
   }
 
@@ -171,6 +171,6 @@ final class Script {
   }
 
   Verdict linearizable() {
-    return new LinearizabilityCheck(Budget.USUAL, 1).check(history());
+    return new LinearizabilityCheck(SearchBudget.USUAL, 1).check(history());
   }
 }

@@ -6,8 +6,8 @@ import dev.assetmanagerd.clustertests.chaos.check.SimulatedRun.Settings;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Result;
 import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.History;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -72,12 +72,12 @@ final class SimulatedHistoriesTest {
       SimulatedRegistry.Bug[] bugs = SimulatedRegistry.Bug.values();
       History history =
           spoiled(seed, SimulatedRun.of(seed, SMALL, bugs[(int) (seed % bugs.length)]));
-      for (AssetHistory asset : Projection.of(history)) {
+      for (AssetHistory asset : HistoryByAsset.of(history)) {
         AssetModel model = new AssetModel(asset.table());
         if (asset.operations().stream().filter(Operation::optional).count() <= 7) {
           boolean expected = BruteForce.isLinearizable(new PlainModel(model), asset.operations());
           boolean found =
-              new LinearizabilityChecker<>(model).check(asset.operations(), Budget.USUAL)
+              new LinearizabilityChecker<>(model).check(asset.operations(), SearchBudget.USUAL)
                   instanceof Linearization.Found;
           assertThat(found).as("seed %d: %s", seed, asset.operations()).isEqualTo(expected);
           right += expected ? 1 : 0;
@@ -101,7 +101,7 @@ final class SimulatedHistoriesTest {
     }
     SplittableRandom random = new SplittableRandom(seed);
     Call spoiled = counted.get(random.nextInt(counted.size()));
-    Seen seen = spoiled.value().orElseThrow().seen().get(0);
+    ObservedAsset seen = spoiled.value().orElseThrow().seen().get(0);
     int references = Math.max(0, seen.references() + (random.nextBoolean() ? 1 : -1));
     List<Call> calls = new ArrayList<>(history.calls());
     calls.remove(spoiled);
@@ -115,7 +115,7 @@ final class SimulatedHistoriesTest {
             spoiled.key(),
             new Outcome.Ok(
                 new Value(
-                    List.of(Seen.available(seen.asset(), references, "")),
+                    List.of(ObservedAsset.available(seen.asset(), references, "")),
                     spoiled.value().orElseThrow().leases(),
                     List.of(),
                     false,
@@ -160,7 +160,8 @@ final class SimulatedHistoriesTest {
   }
 
   private static Verdict check(History history) {
-    return new LinearizabilityCheck(new Budget(Duration.ofSeconds(20), 256L << 20)).check(history);
+    return new LinearizabilityCheck(new SearchBudget(Duration.ofSeconds(20), 256L << 20))
+        .check(history);
   }
 
   /** The limit is only a safety net. An idle machine needs a second or two. */
@@ -171,7 +172,7 @@ final class SimulatedHistoriesTest {
     History history =
         SimulatedRun.of(
             firstSeed, new Settings(16, 300, 100_000, 5, 3000, 2000), SimulatedRegistry.Bug.NONE);
-    Verdict verdict = new LinearizabilityCheck(Budget.USUAL).check(history);
+    Verdict verdict = new LinearizabilityCheck(SearchBudget.USUAL).check(history);
     System.out.println("seed " + firstSeed + ": " + verdict.figures());
     assertThat(verdict.result()).as("seed %d: %s", firstSeed, verdict).isEqualTo(Result.KEPT);
   }
@@ -183,7 +184,7 @@ final class SimulatedHistoriesTest {
     History history =
         SimulatedRun.of(
             firstSeed, new Settings(16, 8, 100_000, 2, 3000, 2000), SimulatedRegistry.Bug.NONE);
-    Verdict verdict = new LinearizabilityCheck(Budget.USUAL).check(history);
+    Verdict verdict = new LinearizabilityCheck(SearchBudget.USUAL).check(history);
     System.out.println("seed " + firstSeed + ": " + verdict.figures());
     assertThat(verdict.result()).as("seed %d: %s", firstSeed, verdict).isEqualTo(Result.KEPT);
   }

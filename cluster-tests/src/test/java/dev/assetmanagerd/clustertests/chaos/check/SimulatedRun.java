@@ -4,8 +4,8 @@ import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -205,11 +205,12 @@ final class SimulatedRun {
     int references = registry.get(asset, now);
     return references == SimulatedRegistry.ABSENT
         ? notFound()
-        : new Outcome.Ok(Value.of(Seen.available(asset, references, "")));
+        : new Outcome.Ok(Value.of(ObservedAsset.available(asset, references, "")));
   }
 
   private Outcome register(String asset, long now) {
-    return new Outcome.Ok(Value.of(Seen.available(asset, registry.register(asset, now), "")));
+    return new Outcome.Ok(
+        Value.of(ObservedAsset.available(asset, registry.register(asset, now), "")));
   }
 
   private Outcome delete(String asset, boolean force, long now) {
@@ -225,7 +226,8 @@ final class SimulatedRun {
     return lease.isEmpty()
         ? notFound()
         : new Outcome.Ok(
-            Value.granted(Seen.available(asset, registry.references(asset, now), ""), lease));
+            Value.granted(
+                ObservedAsset.available(asset, registry.references(asset, now), ""), lease));
   }
 
   private Outcome release(Held held, long now) {

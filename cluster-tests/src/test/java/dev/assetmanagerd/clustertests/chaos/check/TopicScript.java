@@ -74,7 +74,7 @@ final class TopicScript {
   /** Returns the names of the checks that are not kept. */
   List<String> broken() {
     History history = script.history();
-    return TopicCheck.all(history, Budget.USUAL).stream()
+    return TopicCheck.all(history, SearchBudget.USUAL).stream()
         .map(check -> check.check(history))
         .filter(verdict -> !verdict.isKept())
         .map(Verdict::check)

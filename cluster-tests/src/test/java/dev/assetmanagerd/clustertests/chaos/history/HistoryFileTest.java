@@ -45,7 +45,9 @@ final class HistoryFileTest {
   void eventsAreReadAsTheyWereWritten() throws IOException {
     Value value =
         new Value(
-            List.of(Seen.available("a", 2, "c"), new Seen("b", "DELETING", Seen.NOT_SAID, "")),
+            List.of(
+                ObservedAsset.available("a", 2, "c"),
+                new ObservedAsset("b", "DELETING", ObservedAsset.NOT_SAID, "")),
             Map.of("a", "l1"),
             List.of("l2"),
             true,
@@ -94,7 +96,7 @@ final class HistoryFileTest {
       call.attempt("n1");
       call.lostAttempt();
       call.attempt("n2");
-      call.ok(Value.of(Seen.available("a", i, "")));
+      call.ok(Value.of(ObservedAsset.available("a", i, "")));
       call.fail("internal", "is ignored, for the call has ended");
     }
   }

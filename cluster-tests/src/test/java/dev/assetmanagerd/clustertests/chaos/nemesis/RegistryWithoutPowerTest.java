@@ -20,10 +20,10 @@ final class RegistryWithoutPowerTest {
 
   @Test
   void failedReadsBlameThisMachineSoThatClientsAskAnotherNode() throws Exception {
-    assumeThat(Need.POWER.missing()).as("what this machine lacks").isEmpty();
+    assumeThat(FaultPrerequisite.POWER.missing()).as("what this machine lacks").isEmpty();
     Path mountPoint = directory.resolve("disk");
     List<Throwable> failures = new ArrayList<>();
-    try (PowerDisk disk = PowerDisk.mount(directory, mountPoint)) {
+    try (PowerLossDisk disk = PowerLossDisk.mount(directory, mountPoint)) {
       RegistryDatabase registry = RegistryDatabase.open(mountPoint.resolve("assets.db"));
       read(registry);
       disk.lose(

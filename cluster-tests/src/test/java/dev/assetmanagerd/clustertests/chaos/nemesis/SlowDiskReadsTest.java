@@ -56,8 +56,8 @@ final class SlowDiskReadsTest {
       Node slow = cluster.follower();
       String asset = SampleAssets.create(cluster.leader(), "before", 1).get(0);
       awaitFreshAnswer(slow, asset);
-      try (Tracer tracer =
-          Tracer.start(slow, "fsync,fdatasync", "delay_enter=4000000", List.of())) {
+      try (SyscallFaultInjector tracer =
+          SyscallFaultInjector.start(slow, "fsync,fdatasync", "delay_enter=4000000", List.of())) {
         assertThat(tracer.awaitAttached()).as("strace is attached").isTrue();
         for (int round = 0; round < 3; round++) {
           asset = SampleAssets.create(cluster.leader(), "slow" + round, 1).get(0);

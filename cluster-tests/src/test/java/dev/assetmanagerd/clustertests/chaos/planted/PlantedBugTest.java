@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.planted;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.assetmanagerd.clustertests.chaos.agent.PauseRun;
+import dev.assetmanagerd.clustertests.chaos.agent.SaveRun;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
@@ -36,7 +36,7 @@ class PlantedBugTest {
     try (Stream<Path> files = Files.walk(classes)) {
       assertThat(files.map(Path::toString)).anyMatch(file -> file.endsWith(".class"));
     }
-    assertThat(Stream.concat(Stream.of(PauseRun.ID), Nemeses.all().stream().map(Nemesis::id)))
+    assertThat(Stream.concat(Stream.of(SaveRun.ID), Nemeses.all().stream().map(Nemesis::id)))
         .contains(bug.scenario());
   }
 

@@ -4,16 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.assetmanagerd.clustertests.chaos.check.Budget;
 import dev.assetmanagerd.clustertests.chaos.check.LinearizabilityCheck;
+import dev.assetmanagerd.clustertests.chaos.check.SearchBudget;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.history.Call;
 import dev.assetmanagerd.clustertests.chaos.history.FaultEvent;
 import dev.assetmanagerd.clustertests.chaos.history.History;
 import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.history.Outcome;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
 import dev.assetmanagerd.clustertests.chaos.history.Value;
 import java.io.StringReader;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ final class ReportTest {
 
   /** Returns a history with an acknowledged write that a later read does not see. */
   private static History staleRead() {
-    Seen registered = Seen.available("a", 0, "");
+    ObservedAsset registered = ObservedAsset.available("a", 0, "");
     return new History(
         List.of(
             call(0, 1, Kind.REGISTER, new Outcome.Ok(Value.of(registered))),
@@ -59,7 +59,7 @@ final class ReportTest {
                 1,
                 3,
                 Kind.ACQUIRE,
-                new Outcome.Ok(Value.granted(Seen.available("a", 1, ""), "l1"))),
+                new Outcome.Ok(Value.granted(ObservedAsset.available("a", 1, ""), "l1"))),
             call(2, 4, Kind.GET, new Outcome.Ok(Value.of(registered))),
             call(2, 5, Kind.DELETE, new Outcome.Fail("unavailable", "nothing was changed"))),
         List.of(
@@ -69,7 +69,7 @@ final class ReportTest {
   }
 
   private static Verdict verdict() {
-    return new LinearizabilityCheck(Budget.USUAL).check(staleRead());
+    return new LinearizabilityCheck(SearchBudget.USUAL).check(staleRead());
   }
 
   private static Document parsed(String svg) throws Exception {

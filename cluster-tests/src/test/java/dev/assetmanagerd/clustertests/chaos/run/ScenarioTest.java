@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.clustertests.chaos.agent.AgentScenario;
-import dev.assetmanagerd.clustertests.chaos.nemesis.Need;
+import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
 import java.util.HashSet;
@@ -31,14 +31,15 @@ final class ScenarioTest {
     assertThat(joined.phases())
         .extracting(phase -> phase.get(0).id())
         .containsExactly("loss", "clock-steps");
-    assertThat(joined.needs()).containsExactlyInAnyOrder(Need.LINKS, Need.CLOCKS);
+    assertThat(joined.needs())
+        .containsExactlyInAnyOrder(FaultPrerequisite.LINKS, FaultPrerequisite.CLOCKS);
   }
 
   @Test
   void ciAlwaysHasKillsPartitionsAndAnOutageAndReachesEveryOtherFault() {
     Set<String> reached = new HashSet<>();
     for (long seed = 0; seed < 50; seed++) {
-      List<String> ids = List.of(String.join("+", Rotation.of(seed)).split("\\+"));
+      List<String> ids = List.of(String.join("+", ScenarioRotation.of(seed)).split("\\+"));
       assertThat(ids)
           .contains("kill-all", "partition-leader", "agent-offline")
           .doesNotHaveDuplicates();

@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests.chaos.workload;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.DeleteAssetResponse;
-import dev.assetmanagerd.clustertests.chaos.history.Seen;
+import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -55,7 +55,7 @@ final class CatalogueTest {
             .setMessage("asset a has 12 references; release them first, or delete with force")
             .build();
     assertThat(AssetSteps.deleted("a", refused).seen())
-        .containsExactly(Seen.available("a", 12, ""));
+        .containsExactly(ObservedAsset.available("a", 12, ""));
     assertThat(AssetSteps.deleted("a", refused.toBuilder().setDeleted(true).build()).deleted())
         .isTrue();
   }

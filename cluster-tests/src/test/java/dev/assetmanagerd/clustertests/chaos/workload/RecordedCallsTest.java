@@ -49,7 +49,7 @@ final class RecordedCallsTest {
               new GrpcCaller(),
               cluster::nodes,
               history,
-              new Tally(),
+              new SuccessCounts(),
               Duration.ofSeconds(1),
               new SplittableRandom(1),
               new CountDownLatch(1));

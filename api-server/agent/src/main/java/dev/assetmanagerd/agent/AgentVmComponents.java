@@ -1,0 +1,139 @@
+package dev.assetmanagerd.agent;
+
+import dev.assetmanagerd.agent.image.HostImagePrefetcher;
+import dev.assetmanagerd.agent.image.KeptVersions;
+import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
+import dev.assetmanagerd.agent.save.SaveCallHandler;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
+import dev.assetmanagerd.agent.vm.HostVmCalls;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.packing.PackThreads;
+import dev.assetmanagerd.settings.AgentSettings;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+
+/** Assembles the parts of an agent that prepare VM directories, save them, and upload the saves. */
+final class AgentVmComponents {
+  private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
+  private static final int FETCH_THREADS = 64;
+  private static final int REPORT_THREADS = 4;
+  private static final int AWAITED_REPORTS = 256;
+
+  final HostImagePrefetcher images;
+  final AssetPreparer preparation;
+  final VmDirectoryRecords directories;
+  final AcceptedSaveCalls snapshots;
+  final HostVmCalls service;
+
+  AgentVmComponents(AgentSettings settings, HostAgent.Resources with, AgentAssetComponents assets)
+      throws IOException {
+    PackThreads.SHARED.setLimit(settings.packThreads());
+    directories =
+        new VmDirectoryRecords(
+            settings.directory().resolve("directories"), with.placement(), with.bootId());
+    SaveJournal journal =
+        new SaveJournal(
+            settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
+
+    KeptVersions lastVersions =
+        new KeptVersions(
+            assets.files, assets.catalog, assets.cluster, assets.cache, settings.confinesVms());
+    with.repeat("agent-versions", SWEEP_INTERVAL, lastVersions::check);
+    images =
+        with.closed(
+            new HostImagePrefetcher(
+                settings,
+                assets.lookup,
+                assets.newest,
+                assets.cache,
+                assets.files,
+                with.placement().copies().orElseThrow(),
+                journal::parentsInUse,
+                lastVersions,
+                with.meters()));
+    UploadQueue uploads =
+        with.closed(
+            new UploadQueue(
+                assets.lookup,
+                journal,
+                assets.leaseQueue,
+                Threads.pool("agent-snapshot-%d", settings.snapshotUploads()),
+                with.clock(),
+                with.failPoints(),
+                with.meters()));
+
+    PendingSaveAssetResolver hostAssets =
+        new PendingSaveAssetResolver(
+            assets.lookup, journal, uploads, directories, assets.secrets, true);
+    preparation =
+        new AssetPreparer(
+            hostAssets,
+            assets.files,
+            fetchers(with),
+            with.placement(),
+            images.copies(),
+            with.signatures(),
+            settings.prepare(),
+            HostProperties.ofThisHost(settings.prefetch().hostLabels()),
+            with.failPoints());
+
+    SaveCallHandler publisher =
+        new SaveCallHandler(
+            assets.lookup,
+            preparation,
+            journal,
+            directories,
+            uploads,
+            with.signatures(),
+            with.clock());
+
+    snapshots = new AcceptedSaveCalls(assets.cluster, publisher, journal, uploads);
+
+    ScheduledExecutorService reporters =
+        with.threads(
+            Executors.newScheduledThreadPool(REPORT_THREADS, Threads.named("agent-vm-%d")));
+    service =
+        new HostVmCalls(
+            settings,
+            preparation,
+            hostAssets,
+            snapshots,
+            with.placement(),
+            new HostVmCalls.Environment(
+                with.clock(),
+                with.bootId(),
+                reporters,
+                with.threads(Threads.unqueued("agent-vm-awaited-%d", AWAITED_REPORTS))));
+    with.repeat(
+        "agent-directories",
+        SWEEP_INTERVAL,
+        () -> {
+          directories.sweep();
+          directories.recordReleased(service.ownerDirectories());
+          directories.forgetAbsent(service.ownerDirectories());
+          journal.trim(with.clock().instant());
+          publisher.discardExpired();
+        });
+  }
+
+  private static ThreadPoolExecutor fetchers(HostAgent.Resources with) {
+    ThreadPoolExecutor fetchers = with.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
+    fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
+    return fetchers;
+  }
+
+  void start() {
+    images.start();
+
+    service.start();
+  }
+}

@@ -1,0 +1,160 @@
+package dev.assetmanagerd.agent;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.catalog.OfflineCatalog;
+import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.vm.HostVmCalls;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import dev.assetmanagerd.vm.v1.Erasure;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes the pending saves and the cached files of erased VMs from this host.
+ *
+ * <p>An erasure lists only the blobs that the store still had, and a cache may hold older ones. So
+ * the cache loses every secret file that no remaining asset, directory or pending save accounts
+ * for. This needs no history, and also finds what an older agent has left behind. Blocks.
+ */
+record ErasedVmCleanup(
+    HostVmCalls vms,
+    AcceptedSaveCalls snapshots,
+    VmDirectoryRecords directories,
+    OfflineCatalog catalog,
+    BlobCache cache) {
+  private static final Logger log = LoggerFactory.getLogger(ErasedVmCleanup.class);
+
+  /** If this throws, it must be repeated. */
+  void erase(List<Erasure> erasures) throws IOException {
+    for (Erasure erasure : erasures) {
+      snapshots.publisher().discardUnfinished(erasure.getName());
+      for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
+        if (isErased(entry, erasure) && snapshots.uploads().discard(entry)) {
+          log.info("snapshot {} is discarded, because its VM was erased", entry.getSet().getId());
+        }
+      }
+    }
+    List<Sha256> blobs =
+        erasures.stream()
+            .flatMap(erasure -> erasure.getLocationsList().stream())
+            .flatMap(location -> Sha256.ofLocation(location).stream())
+            .toList();
+    catalog.forgetErased(erasures, blobs.stream().map(Sha256::hex).collect(Collectors.toSet()));
+
+    List<Sha256> cached = cache.digests(); // first, so that a file that arrives meanwhile stays
+    Set<String> needed = needed(erasures);
+    cached.stream()
+        .filter(
+            file ->
+                !needed.contains(file.hex())
+                    && (Sha256.isMadeUp(file.hex()) || cache.isSecret(file)))
+        .forEach(cache::evict);
+    if (!cache.erase(blobs)) {
+      throw new IOException(
+          "a file of an erased VM cannot be deleted yet, because a call still uses it");
+    }
+    for (Erasure erasure : erasures) {
+      // Its upload will show whether such a save is lost, or belongs to a later VM.
+      if (snapshots.journal().pendingOf(erasure.getName()).stream()
+          .anyMatch(entry -> descends(entry, erasure))) {
+        throw new IOException(
+            "the erasure cannot finish yet, because a pending save may belong to the"
+                + " erased VM "
+                + erasure.getName());
+      }
+    }
+  }
+
+  private static boolean descends(Publication entry, Erasure erasure) {
+    long seen = entry.getSet().getSeenRevision(); // 0 and 1 stand for none
+    return seen > 1 && seen < erasure.getRevision();
+  }
+
+  /** Whether a pending save belongs to the erased VM, and not to a later one of the same name. */
+  private boolean isErased(Publication entry, Erasure erasure) {
+    long seen = entry.getSet().getSeenRevision();
+    long claim = entry.getSet().getClaim();
+    if (seen >= erasure.getRevision()) {
+      // Usually a later VM, but an outdated registry does not know the VM's last revisions.
+      return entry.getAcceptedAt() <= erasure.getErasedAt()
+          && (erasure.getEndedClaimsList().contains(claim)
+              || vms.uidOf(claim).filter(erasure.getUid()::equals).isPresent());
+    }
+    if (claim == 0) {
+      return seen != 0 || (entry.getConflict() && entry.getAcceptedAt() <= erasure.getErasedAt());
+    }
+    if (erasure.getEndedClaimsList().contains(claim)) {
+      return true;
+    }
+    // An outdated cluster, or one on the wrong store, may have erased its own VM of this name.
+    if (!erasure.getUid().isEmpty()
+        && vms.uidOf(claim).filter(uid -> !uid.equals(erasure.getUid())).isPresent()) {
+      return false;
+    }
+    // A later VM that has adopted a directory has seen no newer revision either. The cluster
+    // remembers only the last claims, so the time and the cluster's rejection count too.
+    return entry.getAcceptedAt() < erasure.getErasedAt()
+        || (descends(entry, erasure) && !entry.getLost().isEmpty());
+  }
+
+  /** The names in the cache that images and other VMs need. */
+  private Set<String> needed(List<Erasure> erasures) {
+    Set<String> names = new HashSet<>();
+    List<SetFile> files = new ArrayList<>();
+    for (KnownAsset known : Iterables.concat(catalog.known(), catalog.state().getMissingList())) {
+      // The file of a save counts only through its set.
+      if (known.getAsset().getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
+        names.add(known.getAsset().getChecksum());
+        names.addAll(known.getMembersMap().keySet());
+        catalog
+            .set(known.getAsset().getId())
+            .ifPresent(set -> files.addAll(Manifests.files(set.manifest())));
+      }
+    }
+    SaveJournal journal = snapshots.journal();
+    Stream.concat(
+            journal.pending().stream().map(Publication::getParent),
+            directories.all().stream()
+                .map(DirectoryRecord::getLast)
+                .filter(set -> !isOfErasedVm(set, erasures)))
+        .forEach(set -> files.addAll(journal.current(set).getVariant().getFilesList()));
+    for (SetFile file : files) {
+      names.addAll(Manifests.checksums(file));
+      names.addAll(SetFiles.derivedNames(file));
+    }
+    return names;
+  }
+
+  private boolean isOfErasedVm(KnownSet set, List<Erasure> erasures) {
+    return erasures.stream()
+        .anyMatch(
+            erasure ->
+                erasure.getName().equals(set.getInfo().getVm().getName())
+                    && (set.getInfo().getRevision() < erasure.getRevision()
+                        || predates(set, erasure)));
+  }
+
+  private boolean predates(KnownSet set, Erasure erasure) {
+    return snapshots.journal().current(set).getMembersList().stream()
+        .allMatch(file -> file.getCreatedAt() < erasure.getErasedAt());
+  }
+}

@@ -1,0 +1,85 @@
+package dev.assetmanagerd.agent.catalog;
+
+import dev.assetmanagerd.agent.v1.KnownAsset;
+import dev.assetmanagerd.api.v1.Asset;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/** Knows when assets were last used, and chooses those to forget. Not thread-safe. */
+final class AssetUsageTracker {
+  /** Keeps the agent's memory bounded. A snapshot is about four assets. */
+  private static final int MAX_SNAPSHOT_ASSETS = 40_000;
+
+  private final CatalogAssets assets;
+  private final Map<String, Long> usedNanos = new HashMap<>();
+
+  AssetUsageTracker(CatalogAssets assets) {
+    this.assets = assets;
+  }
+
+  void add(String id) {
+    usedNanos.putIfAbsent(id, System.nanoTime());
+  }
+
+  void use(String id) {
+    usedNanos.put(id, System.nanoTime());
+  }
+
+  void remove(String id) {
+    usedNanos.remove(id);
+  }
+
+  /**
+   * The assets without local bytes that have not been used since a time.
+   *
+   * @param here the ids of the assets whose bytes this host has
+   */
+  List<KnownAsset> unusedSince(long nanos, Set<String> here) {
+    return assets
+        .all()
+        .filter(
+            known ->
+                !here.contains(known.getAsset().getId())
+                    && age(known, nanos) > 0
+                    && !hasMembers(known, here))
+        .toList();
+  }
+
+  /** The least recently used snapshots above the limit. */
+  List<KnownAsset> excess(Predicate<Asset> isWanted) {
+    int extra = assets.snapshots().size() - MAX_SNAPSHOT_ASSETS;
+    if (extra <= 0) {
+      return List.of();
+    }
+    long now = System.nanoTime();
+    return assets.snapshots().stream()
+        .filter(known -> !isWanted.test(known.getAsset()))
+        .sorted(Comparator.comparingLong(known -> -age(known, now)))
+        .limit(extra)
+        .toList();
+  }
+
+  private long age(KnownAsset known, long nanos) {
+    return nanos - usedNanos.getOrDefault(known.getAsset().getId(), nanos);
+  }
+
+  /** A kernel or a template must not keep the snapshots of all VMs that were ever here. */
+  private boolean hasMembers(KnownAsset set, Set<String> here) {
+    Collection<String> members = set.getMembersMap().values();
+    return !set.getSnapshot().hasVm()
+        ? members.stream().anyMatch(here::contains)
+        : here.containsAll(members)
+            || members.stream()
+                .anyMatch(id -> here.contains(id) && !assets.isShared(id) && isSnapshot(id));
+  }
+
+  private boolean isSnapshot(String id) {
+    return Optional.ofNullable(assets.get(id)).filter(CatalogAssets::isSnapshot).isPresent();
+  }
+}

@@ -1,0 +1,73 @@
+package dev.assetmanagerd.agent.catalog;
+
+import dev.assetmanagerd.access.Caller;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.host.prepare.AssetResolver.Found;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Keeps the VMs of this host from its other users and from other hosts, if CONFINE_VMS says so.
+ * Thread-safe.
+ */
+public final class HostVmConfinement {
+  private final OfflineCatalog catalog;
+  private final boolean configured;
+
+  /** Empty until a node has answered. */
+  private volatile Optional<Boolean> ofCluster = Optional.empty();
+
+  public HostVmConfinement(OfflineCatalog catalog, boolean configured) {
+    this.catalog = catalog;
+    this.configured = configured;
+  }
+
+  public void clusterConfines(boolean confines) {
+    ofCluster = Optional.of(confines);
+  }
+
+  /** Returns the assets, or throws if the caller must not have one of them. */
+  public List<Found> permitted(Caller caller, List<Found> assets) {
+    if ((configured || ofCluster.orElse(false)) && !caller.handlesVms()) {
+      for (Found found : assets) {
+        boolean secret =
+            found.pending().isPresent()
+                || Stream.concat(Stream.of(found), found.members().stream())
+                    .anyMatch(part -> part.asset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
+        if (secret && (found.pending().isPresent() || !isOfTemplate(found.asset().getId()))) {
+          throw ApiErrors.permissionDenied(
+              "asset %s holds the secrets of a VM, and the caller %s lacks the role snapshotter; see CONFINE_VMS"
+                  .formatted(
+                      ApiErrors.quoted(found.asset().getId()), ApiErrors.quoted(caller.name())));
+        }
+      }
+    }
+    return assets;
+  }
+
+  /** The cache knows files only by their checksums, and may still have those of forgotten saves. */
+  public boolean mayGoToPeer(String assetId, String checksum) {
+    return !(configured || ofCluster.orElse(true))
+        || catalog
+            .lastKnown(assetId)
+            .filter(known -> known.getAsset().getChecksum().equals(checksum))
+            .filter(known -> !CatalogAssets.isSnapshot(known) || isOfTemplate(assetId))
+            .isPresent();
+  }
+
+  private boolean isOfTemplate(String id) {
+    return catalog.channels().stream()
+        .flatMap(
+            channel ->
+                Stream.of(channel.getCurrent().getAssetId(), channel.getWarming().getAssetId()))
+        .anyMatch(
+            target ->
+                target.equals(id)
+                    || catalog
+                        .lastKnown(target)
+                        .filter(set -> set.getMembersMap().containsValue(id))
+                        .isPresent());
+  }
+}

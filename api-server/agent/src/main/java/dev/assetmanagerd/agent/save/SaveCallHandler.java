@@ -1,0 +1,288 @@
+package dev.assetmanagerd.agent.save;
+
+import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
+
+import com.google.common.base.Strings;
+import com.google.common.util.concurrent.Striped;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.lease.OfflineLeaseQueue;
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.save.inventory.SaveInput;
+import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.inventory.SaveVmAdapter;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryInventory;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.journal.SaveReceipt;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
+import dev.assetmanagerd.host.prepare.AssetResolver.Found;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.manifest.SetWithManifest;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.security.SecureRandom;
+import java.time.Clock;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
+
+/**
+ * Answers SaveVm and PublishSnapshot: it locks the directory, recognises replays, and runs the
+ * {@link SavePipeline}. Thread-safe; blocks.
+ */
+public final class SaveCallHandler {
+
+  private static final String DIFF_ADVICE =
+      ". If the VM runs again before this call has succeeded, take a full snapshot next";
+
+  private final ClusterAssetResolver assets;
+  private final AssetPreparer preparation;
+  private final SaveJournal journal;
+  private final VmDirectoryRecords directories;
+  private final UploadQueue uploads;
+  private final SignatureCheck signatures;
+  private final Clock clock;
+  private final Ulids ids = new Ulids(new SecureRandom());
+  private final SavePipeline pipeline;
+  private final SaveHeapLimiter memory = new SaveHeapLimiter();
+  private final TimedOutSaves unfinished;
+  private final Striped<Lock> directoryLocks = Striped.lazyWeakLock(4096);
+
+  public SaveCallHandler(
+      ClusterAssetResolver assets,
+      AssetPreparer preparation,
+      SaveJournal journal,
+      VmDirectoryRecords directories,
+      UploadQueue uploads,
+      SignatureCheck signatures,
+      Clock clock) {
+    this.clock = clock;
+    this.assets = assets;
+    this.preparation = preparation;
+    this.journal = journal;
+    this.directories = directories;
+    this.uploads = uploads;
+    this.signatures = signatures;
+    this.unfinished = new TimedOutSaves(clock);
+    this.pipeline =
+        new SavePipeline(
+            journal, new SavePreflightCheck(assets, journal), unfinished, this::namedParent);
+  }
+
+  public PublishSnapshotResponse publish(PublishSnapshotRequest call, Metadata received) {
+    return run(
+            call,
+            call.getDirectory(),
+            call.getFilesList(),
+            received,
+            inventory -> SaveRequest.of(call))
+        .getResponse();
+  }
+
+  /** Saves the VM of a claim. The caller holds the VM's lock. */
+  public Publication save(SaveVmRequest call, Claim claim, Metadata received) {
+    DirectoryRecord owner = claim.getDirectory();
+    return run(
+        call,
+        owner.getPath(),
+        call.getFilesList(),
+        received,
+        inventory -> {
+          if (!inventory.record().getInstance().equals(owner.getInstance())) {
+            throw ErrorReason.DIRECTORY_UNUSABLE.error(
+                quoting(
+                    "name: the VM was prepared in %s, but that directory has been replaced",
+                    owner.getPath()));
+          }
+          return SaveVmAdapter.request(call, claim, inventory);
+        });
+  }
+
+  /** Deletes the copies of timed-out saves that nobody has retried in time. */
+  public void discardExpired() {
+    unfinished.discardExpired();
+  }
+
+  /** Deletes the copies of a VM's timed-out saves. Their retries start over. */
+  public void discardUnfinished(String vm) {
+    unfinished.discardOf(vm);
+  }
+
+  private Publication run(
+      Message call,
+      String path,
+      List<SnapshotFile> named,
+      Metadata received,
+      Function<VmDirectoryInventory, SaveRequest> adapter) {
+    // A retry has the same directory, so it waits here for the first call.
+    Lock lock = directoryLocks.get(path);
+    Runnable releaseMemory = () -> {};
+    lock.lock();
+    try (VmFiles directory = preparation.open(CallScope.current(), path)) {
+      releaseMemory = memory.acquire(directory, named);
+      boolean abandoned = !UnaryResponses.isAwaited();
+      SaveInput input = directories.recordAttempt(directory, path, named, adapter);
+      if (abandoned) {
+        UnaryResponses.checkAwaited(); // a call that times out from here on still makes its copy
+      }
+      return accept(directory, input, received);
+    } catch (IOException e) {
+      // The directory may have been deleted since the first call succeeded.
+      Optional<Publication> earlier = repeated(call);
+      if (earlier.isEmpty()) {
+        directories.recordUnread(path, named);
+      }
+      return earlier.orElseThrow(
+          () ->
+              named.stream().allMatch(SnapshotFile::getDisk)
+                  ? explained(e)
+                  : needingFull(explained(e)));
+    } finally {
+      lock.unlock();
+      releaseMemory.run();
+    }
+  }
+
+  private Publication accept(VmFiles directory, SaveInput input, Metadata received) {
+    try {
+      Optional<Publication> earlier = repeated(input.request().call());
+      Publication entry =
+          earlier.isPresent()
+              ? earlier.get()
+              : pipeline.run(directory, input, receipt(input.request(), received));
+      uploads.wake();
+      return entry;
+    } catch (IOException e) {
+      StatusRuntimeException error = explained(e);
+      // The directory is open, so what is in the way is one of its files.
+      if (e instanceof PlacementException file
+          && file.reason() == PlacementException.Reason.IN_THE_WAY) {
+        error = ErrorReason.FILE_UNREADABLE.addTo(error, Map.of("file", file.fileName()));
+      }
+      throw withDiffAdvice(error, input.record());
+    } catch (StatusRuntimeException e) {
+      throw withDiffAdvice(e, input.record());
+    }
+  }
+
+  private static StatusRuntimeException withDiffAdvice(
+      StatusRuntimeException e, DirectoryRecord record) {
+    boolean skipped = record.getSkippedDiffsCount() > 0;
+    StatusRuntimeException advised =
+        skipped && record.hasLast()
+            ? e.getStatus()
+                .withDescription(e.getStatus().getDescription() + DIFF_ADVICE)
+                .asRuntimeException(e.getTrailers())
+            : e;
+    ErrorReason reason = ErrorReason.of(e);
+    return skipped
+            || !record.getDiffDoubt().isEmpty()
+            || reason == ErrorReason.DIFF_UNUSABLE
+            || reason == ErrorReason.SNAPSHOT_INCONSISTENT
+        ? needingFull(advised)
+        : advised;
+  }
+
+  private static StatusRuntimeException needingFull(StatusRuntimeException e) {
+    return ErrorInfos.with(e, Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true"));
+  }
+
+  private static String fileOf(IOException e) {
+    String path =
+        e instanceof FileSystemException failure ? Strings.nullToEmpty(failure.getFile()) : "";
+    return path.substring(path.lastIndexOf('/') + 1);
+  }
+
+  private static String callerKey() {
+    CallScope scope = CallScope.current();
+    return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+  }
+
+  /** Returns what an earlier call with this idempotency key has got. */
+  public Optional<Publication> repeated(Message request) {
+    Optional<Publication> before = journal.withKey(callerKey(), clock.instant());
+    before.ifPresent(
+        entry -> {
+          if (!request.equals(entry.hasSave() ? entry.getSave() : entry.getRequest())) {
+            throw ApiErrors.invalid("header Idempotency-Key", "was used for another request");
+          }
+          if (entry.getDiscarded()) {
+            throw UploadQueue.discarded(entry);
+          }
+          CallScope.current().replayed();
+        });
+    return before;
+  }
+
+  private SaveReceipt receipt(SaveRequest request, Metadata received) {
+    received.discardAll(CallHeaders.SESSION); // a save outlives the session
+    return new SaveReceipt(
+        ids.next(clock.millis()),
+        ids.next(clock.millis()),
+        clock.instant(),
+        callerKey(),
+        OfflineLeaseQueue.keep(
+            ClusterClient.passedOn(SetServiceGrpc.getUploadSnapshotMethod(), received)),
+        request.packed() || !signatures.policy().isEmpty());
+  }
+
+  private static StatusRuntimeException explained(IOException e) {
+    if (e instanceof PlacementException refusal) {
+      return VmDirectory.refused("directory", refusal);
+    }
+    if (e instanceof NoSuchFileException missing) {
+      return ErrorReason.FILE_NOT_FOUND.error(
+          "directory: " + missing.getFile() + " does not exist", Map.of("file", fileOf(e)));
+    }
+    return ErrorReason.FILE_UNREADABLE.error(
+        (e instanceof AccessDeniedException
+                ? "files: this agent may not read or copy them; for those of another user, it needs CAP_DAC_OVERRIDE: "
+                : "files: cannot copy them to the cache: ")
+            + FileText.describe(e),
+        Map.of("file", fileOf(e)));
+  }
+
+  private KnownSet namedParent(SaveRequest request) {
+    return journal
+        .pending(request.parent())
+        .map(Publication::getContent)
+        .orElseGet(
+            () -> {
+              Found parent = assets.resolve(CallScope.current(), List.of(request.parent())).get(0);
+              if (!SetWithManifest.isSet(parent.asset())) {
+                throw ApiErrors.invalid("parent", request.parent(), "is not a set");
+              }
+              return JournalMessages.of(
+                  parent, parent.content().variant(preparation.host(), request.vmm()));
+            });
+  }
+}

@@ -1,0 +1,187 @@
+package dev.assetmanagerd.agent.save;
+
+import dev.assetmanagerd.agent.save.capture.EarlierSaveReader;
+import dev.assetmanagerd.agent.save.capture.SaveCapture;
+import dev.assetmanagerd.agent.save.inventory.SaveInput;
+import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.journal.CapturedSave;
+import dev.assetmanagerd.agent.save.journal.JournalEntryBuilder;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
+import dev.assetmanagerd.agent.save.journal.SaveAncestry;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.journal.SaveReceipt;
+import dev.assetmanagerd.agent.save.pack.UploadDiskReservation;
+import dev.assetmanagerd.agent.save.validate.SavePlan;
+import dev.assetmanagerd.agent.save.validate.SaveValidator;
+import dev.assetmanagerd.agent.save.validate.SaveWithAncestors;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.place.VmFiles;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Takes a save from its inventory to the journal: validate, capture, accept. It rejects all that it
+ * can while the VM is still paused, because an accepted save must become durable. Thread-safe, but
+ * the caller holds the lock of the VM's directory.
+ */
+final class SavePipeline {
+  /** The cluster's quotas, limits and roles. The checks throw if it rejects the save. */
+  interface Admission {
+    /** Whether the cluster's format level allowed layered packs when it was last heard from. */
+    boolean acceptsLayers();
+
+    /** Takes an upper limit of the data in each new file. */
+    Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes);
+
+    /** Writes the packs to learn their exact sizes, and returns them. */
+    Variant checkPacks(Publication entry, PendingSaveFiles files) throws IOException;
+  }
+
+  /**
+   * @param nearLimit whether the save fits only if it compresses well
+   */
+  record Verdict(CheckSnapshotResponse answer, boolean nearLimit) {}
+
+  private final SaveJournal journal;
+  private final Admission admission;
+  private final TimedOutSaves unfinished;
+  private final Function<SaveRequest, KnownSet> namedParents;
+
+  /**
+   * @param namedParents looks up the parent that a request names
+   */
+  SavePipeline(
+      SaveJournal journal,
+      Admission admission,
+      TimedOutSaves unfinished,
+      Function<SaveRequest, KnownSet> namedParents) {
+    this.journal = journal;
+    this.admission = admission;
+    this.unfinished = unfinished;
+    this.namedParents = namedParents;
+  }
+
+  /** When this returns, the save survives a power cut. */
+  Publication run(VmFiles directory, SaveInput input, SaveReceipt receipt) throws IOException {
+    Optional<TimedOutSaves.Unfinished> earlier = unfinished.take(input);
+    if (earlier.isPresent()) {
+      CapturedSave save = earlier.get().save();
+      Publication planned =
+          JournalEntryBuilder.planned(receipt.withToken(earlier.get().token()), save.plan());
+      // The cluster is asked again, because the VM may have another owner by now.
+      return accept(input, planned, save, () -> admission.checkEstimate(planned, save.dataBytes()));
+    }
+    SavePlan plan = validate(directory, input);
+    Publication planned = JournalEntryBuilder.planned(receipt, plan);
+    PendingSaveFiles files = journal.begin(receipt.token(), planned.getSet().getId());
+    Verdict verdict;
+    CapturedSave save;
+    try (SaveCapture capture =
+        new SaveCapture(
+            journal,
+            directory,
+            plan,
+            files,
+            new UploadDiskReservation(journal, planned, files, admission.acceptsLayers()))) {
+      verdict = admission.checkEstimate(planned, capture.linkParents());
+      save = capture.copy();
+    } catch (IOException | RuntimeException e) {
+      discard(files, e);
+      throw e;
+    }
+    return accept(input, planned, save, () -> verdict);
+  }
+
+  /**
+   * Hands the copy to the journal. If the caller has timed out, it is kept for the retry instead.
+   */
+  private Publication accept(
+      SaveInput input, Publication planned, CapturedSave save, Supplier<Verdict> verdict)
+      throws IOException {
+    try {
+      return journal.accept(entry(planned, save, verdict.get()), save.files());
+    } catch (IOException | RuntimeException e) {
+      if (journal.find(planned.getToken()).isPresent()) {
+        throw e; // it is accepted, so the files are the journal's
+      }
+      if (e instanceof StatusRuntimeException && !UnaryResponses.isAwaited()) {
+        unfinished.keep(new TimedOutSaves.Unfinished(planned.getToken(), input, save));
+      } else {
+        discard(save.files(), e);
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Deletes the files of a failed save, and throws a clearer error if the cause is a lack of space.
+   */
+  private void discard(PendingSaveFiles files, Exception cause) {
+    boolean full =
+        cause instanceof CacheFullException
+            || (cause instanceof IOException failure
+                && DiskFailure.of(failure, files.directory(), 0) == DiskFailure.NO_SPACE);
+    files.release();
+    if (full) {
+      unfinished.discardAll(); // so that the retry has their space
+      throw noSpace(cause);
+    }
+  }
+
+  private SavePlan validate(VmFiles directory, SaveInput input) throws IOException {
+    SaveValidator.checkFields(input.request());
+    SaveWithAncestors history = history(input);
+    journal.requireCapacityAfter(history.parent());
+    journal.requireCapacityFor(input.request().set().getId());
+    input.requireReadable(directory);
+    return SaveValidator.plan(history, EarlierSaveReader.compare(journal, directory, history));
+  }
+
+  private SaveWithAncestors history(SaveInput input) {
+    if (!SaveWithAncestors.continuesRecord(input)) {
+      return SaveWithAncestors.begin(
+          input,
+          Optional.of(input.request())
+              .filter(request -> !request.parent().isEmpty())
+              .map(namedParents));
+    }
+    DirectoryRecord record = input.record();
+    KnownSet parent = journal.current(record.getLast());
+    return new SaveWithAncestors(
+        input, parent, record.hasPrepared() ? journal.current(record.getPrepared()) : parent);
+  }
+
+  private Publication entry(Publication planned, CapturedSave save, Verdict verdict)
+      throws IOException {
+    Publication entry =
+        JournalEntryBuilder.captured(planned, save, verdict.answer(), new SaveAncestry(journal));
+    // Packs can be written only once their base is durable.
+    return (verdict.nearLimit() && journal.pending(entry.getParent().getId()).isEmpty())
+        ? JournalEntryBuilder.withPacks(entry, admission.checkPacks(entry, save.files()))
+        : entry;
+  }
+
+  private StatusRuntimeException noSpace(Exception cause) {
+    int pending = journal.pending().size();
+    return ErrorReason.HOST_FULL.error(
+        "files: MAX_CACHE_SIZE or the disk of the cache leaves no room for the files of"
+            + " this save: "
+            + cause.getMessage()
+            + (pending == 0
+                ? ""
+                : ". Saves that wait for their upload take space too; \"vm pending\" lists these "
+                    + pending));
+  }
+}

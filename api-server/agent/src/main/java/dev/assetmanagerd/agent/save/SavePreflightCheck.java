@@ -1,0 +1,103 @@
+package dev.assetmanagerd.agent.save;
+
+import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
+import dev.assetmanagerd.agent.catalog.OfflineAnswers;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.pack.SaveFileEncoding;
+import dev.assetmanagerd.agent.save.upload.UploadAttempt;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.ToLongFunction;
+
+/** Asks the cluster whether it would accept a save, while the caller can still be told. */
+record SavePreflightCheck(ClusterAssetResolver assets, SaveJournal journal)
+    implements SavePipeline.Admission {
+  @Override
+  public boolean acceptsLayers() {
+    return assets.cluster().nodes().acceptsLayers();
+  }
+
+  @Override
+  public SavePipeline.Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes) {
+    try {
+      return new SavePipeline.Verdict(
+          check(entry, announced(entry, name -> Packs.maxBytes(dataBytes.getOrDefault(name, 0L)))),
+          false);
+    } catch (StatusRuntimeException e) {
+      if (!SaveFileEncoding.isPacked(entry)) {
+        throw e;
+      }
+      return new SavePipeline.Verdict(check(entry, announced(entry, name -> 0)), true);
+    }
+  }
+
+  @Override
+  public Variant checkPacks(Publication entry, PendingSaveFiles files) throws IOException {
+    UploadAttempt upload = new UploadAttempt(assets, journal, entry, files);
+    upload.askCluster();
+    Variant packs = upload.newPlan();
+    var unused = check(entry, packs);
+    return packs;
+  }
+
+  /** The files as they will be uploaded, with estimates for the sizes of their packs. */
+  private static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
+    Variant.Builder variant = entry.getContent().getVariant().toBuilder();
+    for (SetFile.Builder file : variant.getFilesBuilderList()) {
+      if (SaveFileEncoding.isPacked(entry) && file.getAssetId().isEmpty()) {
+        file.getPackBuilder()
+            .setSparseDigest("0".repeat(64))
+            .setSizeBytes(packBytes.applyAsLong(file.getName()));
+      }
+    }
+    return variant.build();
+  }
+
+  /**
+   * Throws if the cluster rejects the save. A paused VM waits only briefly; without an answer, the
+   * result is empty.
+   */
+  private CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
+    CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
+    Manifests.check(request.getManifest());
+    if (assets.cluster().nodes().outage().isEmpty()) {
+      var call = UploadAttempt.check(assets.cluster(), entry, request);
+      var unused = Await.failure(call, OfflineAnswers.WAIT);
+      try {
+        if (!call.cancel(false)) {
+          return ClusterClient.await(call).message();
+        }
+      } catch (StatusRuntimeException e) {
+        if (UploadQueue.isRefusal(e)) {
+          throw e;
+        }
+        if (e.getStatus().getCode() == Status.Code.UNIMPLEMENTED
+            && SaveFileEncoding.isPacked(entry)) {
+          throw ErrorReason.UPGRADE_NEEDED.error(
+              "packed: the node runs an older program, which does not support packed"
+                  + " snapshots; upgrade the cluster");
+        }
+      }
+    }
+    if (assets.catalog().find(request.getId()).isPresent()) {
+      throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(request.getId()) + " exists");
+    }
+    return CheckSnapshotResponse.getDefaultInstance();
+  }
+}

@@ -1,0 +1,47 @@
+package dev.assetmanagerd.agent.save.capture;
+
+import dev.assetmanagerd.agent.save.inventory.SaveFile;
+import dev.assetmanagerd.agent.save.journal.DiffParentFile;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.validate.EarlierSaveComparisons;
+import dev.assetmanagerd.agent.save.validate.SaveWithAncestors;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Reads what validation must know about earlier saves. Most saves need nothing. */
+public final class EarlierSaveReader {
+  private EarlierSaveReader() {}
+
+  public static EarlierSaveComparisons compare(
+      SaveJournal journal, VmFiles directory, SaveWithAncestors history) throws IOException {
+    Map<String, List<Data>> parentData = new HashMap<>();
+    for (SaveFile file : history.possibleDiffs()) {
+      try (DiffParentFile old =
+          journal.saved().asParent(history.parent(), file.name(), false).orElse(null)) {
+        if (old != null) {
+          parentData.put(file.name(), old.layers().data());
+        }
+      } catch (BadPackException | NoSuchFileException e) {
+        // A damaged parent must not prevent a full snapshot.
+      }
+    }
+    Set<String> differentLinks = new HashSet<>();
+    for (var link : history.linksToCompare().entrySet()) {
+      try (LocalBlob stored = journal.saved().hold(history.origin(), link.getKey())) {
+        if (!directory.file(link.getValue().name()).hasBytesOf(stored.path())) {
+          differentLinks.add(link.getKey());
+        }
+      }
+    }
+    return new EarlierSaveComparisons(Map.copyOf(parentData), Set.copyOf(differentLinks));
+  }
+}

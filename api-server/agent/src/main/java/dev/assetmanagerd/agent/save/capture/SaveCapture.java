@@ -1,0 +1,396 @@
+package dev.assetmanagerd.agent.save.capture;
+
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.save.journal.CapturedSave;
+import dev.assetmanagerd.agent.save.journal.DiffParentFile;
+import dev.assetmanagerd.agent.save.journal.JournalFiles;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.pack.SaveFileEncoding;
+import dev.assetmanagerd.agent.save.pack.UploadDiskReservation;
+import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
+import dev.assetmanagerd.agent.save.validate.SavePlan;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.LayeredFile;
+import dev.assetmanagerd.packing.PackSizeThresholds;
+import dev.assetmanagerd.packing.PackThreads;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.packing.ParallelFiles;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.FileExtents;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.DiffCopy;
+import dev.assetmanagerd.storage.place.DiffRanges;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * Copies the files of one save while its VM is paused: first {@link #linkParents}, then {@link
+ * #copy()}. For one thread.
+ */
+public final class SaveCapture implements AutoCloseable {
+  /** How long a paused VM waits for space in the cache if no upload finishes. */
+  private static final Duration SPACE_TIMEOUT = Duration.ofSeconds(3);
+
+  /** The journal keeps the ranges of a diff in memory. */
+  private static final int MAX_RANGES = 50_000;
+
+  /** Smaller ranges are quicker to copy than to clone, read back and delete. */
+  private static final long MIN_CLONED_RANGE_BYTES = 256 << 10;
+
+  private static final ParallelFiles PARALLEL = new ParallelFiles();
+
+  /**
+   * @param diff the ranges that were copied; empty if the whole file was
+   * @param dataBytes an upper limit for the whole file
+   */
+  private record Copied(Optional<Diff> diff, long dataBytes) {}
+
+  private final SaveJournal journal;
+  private final VmFiles directory;
+  private final SavePlan plan;
+  private final PendingSaveFiles files;
+  private final UploadDiskReservation space;
+
+  // By the names in the save.
+  private final Map<String, VmFile> sources = new LinkedHashMap<>();
+  private final Map<String, DiffParentFile> diffBases = new HashMap<>();
+
+  public SaveCapture(
+      SaveJournal journal,
+      VmFiles directory,
+      SavePlan plan,
+      PendingSaveFiles files,
+      UploadDiskReservation space) {
+    this.journal = journal;
+    this.directory = directory;
+    this.plan = plan;
+    this.files = files;
+    this.space = space;
+  }
+
+  /**
+   * Links what the save takes from earlier ones. Returns an upper limit of the data in each new
+   * file.
+   */
+  public Map<String, Long> linkParents() throws IOException {
+    ParentFileLinker links = new ParentFileLinker(journal, directory, files);
+    Map<String, Long> dataBytes = new HashMap<>();
+    for (PlannedSaveFile file : plan.files()) {
+      if (file.kind() == PlannedSaveFile.Kind.INHERITED) {
+        links.linkPlain(plan.origin(), file);
+        continue;
+      }
+      if (file.kind() == PlannedSaveFile.Kind.DIFF) {
+        diffBases.put(
+            file.name(), links.linkBase(plan.parent(), file, base -> asBase(file.name(), base)));
+      }
+      VmFile source = directory.file(file.source());
+      sources.put(file.name(), source);
+      dataBytes.put(file.name(), dataBytes(file.name(), source));
+    }
+    return Map.copyOf(dataBytes);
+  }
+
+  /**
+   * A layer needs only the save's own changes. An ordinary pack repeats the earlier ones anyway.
+   */
+  private DiffParentFile asBase(String name, DiffParentFile parent) {
+    return space.encoding(name) == SaveFileEncoding.LAYERS
+        ? parent.chained(journal.countPending(plan.parent()))
+        : parent;
+  }
+
+  private long dataBytes(String name, VmFile source) throws IOException {
+    DiffParentFile base = diffBases.get(name);
+    return base == null
+        ? source.dataBytes()
+        : Math.min(source.sizeBytes(), source.dataBytes() + base.layers().dataBytes());
+  }
+
+  /**
+   * Copies the new files, and reserves the space that their upload needs. It continues if the
+   * caller times out.
+   */
+  public CapturedSave copy() throws IOException {
+    if (plan.request().isByOwner()) {
+      flushDisks();
+    }
+    Map<String, Copied> copies = PackThreads.SHARED.forGuest(this::copyFiles);
+    requireUnchanged();
+    Map<String, Diff> diffs = new HashMap<>();
+    for (var copy : copies.entrySet()) {
+      if (!tryReserve(copy.getKey(), copy.getValue())) {
+        throw JournalFiles.noSpace(files.directory());
+      }
+      copy.getValue().diff().ifPresent(diff -> diffs.put(copy.getKey(), diff));
+    }
+    return new CapturedSave(
+        plan,
+        files,
+        Map.copyOf(diffs),
+        linkedNanos(),
+        Map.copyOf(Maps.transformValues(copies, Copied::dataBytes)));
+  }
+
+  /** If space is short, each file returns what it has reserved for zeros before the next begins. */
+  private Map<String, Copied> copyFiles() throws IOException {
+    long bytes = 0;
+    for (VmFile source : sources.values()) {
+      bytes += source.dataBytes();
+    }
+    Map<String, Copied> copies = new LinkedHashMap<>();
+    if (PackSizeThresholds.isLarge(bytes)
+        && files.reservations.hasPlentyFor(bytes)
+        && bytes < files.directory().toFile().getUsableSpace()) {
+      copies.putAll(PARALLEL.map(sources.keySet(), this::copyFile));
+      files.recount();
+    } else {
+      for (String name : sources.keySet()) {
+        copies.put(name, copyFile(name));
+        files.recount();
+      }
+    }
+    return copies;
+  }
+
+  /**
+   * Otherwise a power cut could leave the directory with older disks than this save has, and the
+   * next save would store those. A VMM flushes its disks for a snapshot, so this rarely writes
+   * anything.
+   */
+  private void flushDisks() throws IOException {
+    for (var source : sources.entrySet()) {
+      if (!plan.request().roles().getOrDefault(source.getKey(), VmFileRole.DISK).isVmmFile()) {
+        source.getValue().flush();
+      }
+    }
+  }
+
+  private void requireUnchanged() throws IOException {
+    for (VmFile source : sources.values()) {
+      source.requireUnchanged();
+    }
+  }
+
+  private Map<String, Long> linkedNanos() throws IOException {
+    Map<String, Long> times = new HashMap<>();
+    for (PlannedSaveFile file : plan.files()) {
+      Path link = files.path(file.name(), Form.LINK);
+      if (Files.exists(link)) {
+        times.put(file.name(), PendingSaveFiles.modifiedNanos(link));
+      }
+    }
+    return Map.copyOf(times);
+  }
+
+  private Copied copyFile(String name) throws IOException {
+    requireUnchanged();
+    VmFile source = Objects.requireNonNull(sources.get(name));
+    DiffParentFile base = diffBases.get(name);
+    if (base != null) {
+      if (!base.diffsToCopy().isEmpty()
+          || source.dataBytes() < source.data().size() * MIN_CLONED_RANGE_BYTES
+          || !tryClone(name, source, Form.DIFF)) {
+        copyRanges(name, source, source.whole(), base);
+      }
+      return new Copied(
+          Optional.of(JournalMessages.diff(base.rangesWith(source.data())).setExact(true).build()),
+          dataBytes(name, source));
+    }
+    boolean packed = space.encoding(name) != SaveFileEncoding.PLAIN;
+    Optional<Copied> unshared = packed ? tryCopyUnshared(name, source) : Optional.empty();
+    if (unshared.isPresent()) {
+      return unshared.get();
+    }
+    if (!tryClone(name, source, Form.PLAIN)) {
+      Optional<Copied> changes = packed ? tryCopyChanges(name, source) : Optional.empty();
+      if (changes.isPresent()) {
+        return changes.get();
+      }
+      grow(
+          files.reservations.isFree(source.dataBytes())
+              ? source.dataBytes()
+              : source.nonZeroBytes());
+      files.expect(name, Form.PLAIN, source.copyTo(files.path(name, Form.PLAIN)));
+    }
+    files.trusted.add(files.path(name, Form.PLAIN));
+    return new Copied(Optional.empty(), source.dataBytes());
+  }
+
+  /** The parent's file, if this host has it and the size is still the same. */
+  private Optional<DiffParentFile> comparableParent(String name, VmFile source) throws IOException {
+    return JournalMessages.file(plan.parent(), name)
+            .filter(old -> old.getSizeBytes() == source.sizeBytes())
+            .isEmpty()
+        ? Optional.empty()
+        : journal.saved().asParent(plan.parent(), name, false).map(base -> asBase(name, base));
+  }
+
+  /**
+   * Clones a large file, and copies only the blocks that the clone does not share with the parent.
+   * Cloning is atomic, and first flushes all writes, also those through a mapping. The next save
+   * compares its own clone with this one.
+   */
+  private Optional<Copied> tryCopyUnshared(String name, VmFile source) throws IOException {
+    if (!files.reservations.canClone() || !PackSizeThresholds.isLarge(source.dataBytes())) {
+      return Optional.empty();
+    }
+    Path clone = files.path(name, Form.CLONE);
+    try (DiffParentFile base = comparableParent(name, source).orElse(null)) {
+      Path before = base == null ? null : base.trustedCopy().orElse(null);
+      if (base == null || before == null || !source.cloneTo(clone)) {
+        return Optional.empty();
+      }
+      List<Data> own =
+          DiffRanges.atMost(
+              MAX_RANGES,
+              FileExtents.differences(before, clone)
+                  .orElse(List.of(new Data(0, source.sizeBytes()))));
+      List<Data> all = base.rangesWith(own);
+      if (DiffRanges.bytes(all) > source.dataBytes() / 4 || all.size() > 2 * MAX_RANGES) {
+        Files.delete(clone);
+        return Optional.empty();
+      }
+      copyRanges(name, source, new DiffCopy(clone, own, source.sizeBytes()), base);
+      base.linkInto(files, name);
+      files.trusted.add(clone);
+      return Optional.of(
+          new Copied(
+              Optional.of(JournalMessages.diff(all).setExact(true).build()), source.dataBytes()));
+    }
+  }
+
+  /**
+   * A reflink includes the zeros that a VMM writes for unused memory, so it is used only if space
+   * is plentiful.
+   */
+  private boolean tryClone(String name, VmFile source, Form form) throws IOException {
+    Path target = files.path(name, form);
+    if (source.cloneTo(target)
+        && files.reservations.hasPlentyFor(source.dataBytes())
+        && files.reservations.tryGrow(source.dataBytes())) {
+      files.expect(name, form, source.crc()); // the page cache has the source, but not the clone
+      return true;
+    }
+    Files.deleteIfExists(target);
+    return false;
+  }
+
+  private void copyRanges(String name, VmFile source, DiffCopy own, DiffParentFile base)
+      throws IOException {
+    List<Data> changes = own.ranges();
+    long bytes = DiffRanges.bytes(base.rangesWith(changes));
+    grow(
+        files.reservations.isFree(bytes)
+            ? bytes
+            : Math.min(bytes, bytes - DiffRanges.bytes(changes) + source.nonZeroBytes()));
+    files.expect(
+        name,
+        Form.DIFF,
+        own.copyTo(files.path(name, Form.DIFF), base.diffsToCopy()).orElseThrow(source::changed));
+  }
+
+  /**
+   * Copies only what differs from the parent, because comparing is faster than writing. Empty if
+   * that does not pay.
+   */
+  private Optional<Copied> tryCopyChanges(String name, VmFile source) throws IOException {
+    try (DiffParentFile base = comparableParent(name, source).orElse(null)) {
+      if (base == null) {
+        return Optional.empty();
+      }
+      LayeredFile before;
+      LayeredFile.Changes changes;
+      Optional<LayeredFile.Changes> byTable;
+      try {
+        before = base.layers();
+        LayeredFile now = LayeredFile.of(source.whole());
+        // Comparing the bytes is slower, but also makes up for damage in the linked files.
+        byTable =
+            PackSizeThresholds.isLarge(source.dataBytes())
+                ? journal
+                    .tables()
+                    .changesSince(
+                        JournalMessages.file(journal.current(plan.parent()), name).orElseThrow(),
+                        now)
+                : Optional.empty();
+        changes = byTable.isPresent() ? byTable.get() : now.changesSince(before);
+      } catch (BadPackException | EOFException | NoSuchFileException e) {
+        return Optional.empty(); // a damaged parent must not prevent a full snapshot
+      }
+      List<Data> own = DiffRanges.atMost(MAX_RANGES, changes.ranges());
+      List<Data> all = base.rangesWith(own);
+      if (DiffRanges.bytes(all) > before.dataBytes() / 2 || all.size() > 2 * MAX_RANGES) {
+        return Optional.empty();
+      }
+      copyRanges(name, source, new DiffCopy(source.whole().path(), own, source.sizeBytes()), base);
+      // Writes through a memory mapping may leave the file's times unchanged.
+      if (LayeredFile.of(source.whole()).crc() != changes.crc()) {
+        throw source.changed();
+      }
+      files.expect(name, Form.PLAIN, changes.crc());
+      base.linkInto(files, name);
+      return Optional.of(
+          new Copied(
+              Optional.of(JournalMessages.diff(all).setExact(byTable.isPresent()).build()),
+              Math.min(source.dataBytes(), before.dataBytes() + DiffRanges.bytes(own))));
+    }
+  }
+
+  private boolean tryReserve(String name, Copied copy) throws IOException {
+    boolean packed = space.encoding(name) != SaveFileEncoding.PLAIN;
+    long bytes = copy.dataBytes();
+    if (!packed && copy.diff().isPresent()) {
+      grow(bytes); // the diff is merged with its base before the upload
+    } else if (packed && copy.diff().isEmpty()) {
+      bytes = SparseFiles.dataBytes(files.path(name, Form.PLAIN));
+      // Counting the zeros of a reflink costs a read, so it is done only if space is short.
+      if (Packs.maxBytes(bytes) > files.directory().toFile().getUsableSpace()) {
+        bytes = Objects.requireNonNull(sources.get(name)).nonZeroBytes();
+      }
+    }
+    return space.tryReserve(name, copy.diff().map(JournalMessages::ranges), bytes);
+  }
+
+  /**
+   * Reserves space in the cache. It keeps waiting as long as uploads finish, since each frees some.
+   */
+  private void grow(long bytes) throws IOException {
+    while (true) {
+      long ends = journal.ends();
+      try {
+        files.reservations.grow(bytes, SPACE_TIMEOUT);
+        return;
+      } catch (CacheFullException e) {
+        if (journal.ends() == ends || e.reason() == CacheFullException.Reason.LARGER_THAN_CACHE) {
+          throw e;
+        }
+        UnaryResponses.checkAwaited();
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    diffBases.values().forEach(DiffParentFile::close);
+  }
+}

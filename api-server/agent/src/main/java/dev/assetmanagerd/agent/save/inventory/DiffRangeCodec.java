@@ -1,0 +1,108 @@
+package dev.assetmanagerd.agent.save.inventory;
+
+import com.google.common.base.Preconditions;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.storage.file.ByteRangeList;
+import dev.assetmanagerd.storage.file.SparseFiles;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/**
+ * Converts the ranges of diffs between their two forms. Entries, records and claims stay in memory,
+ * where a range takes two or three bytes. On disk it is a pair of numbers, which older agents can
+ * read.
+ */
+public final class DiffRangeCodec {
+  private static final int PAGE = SparseFiles.BLOCK_BYTES;
+
+  private DiffRangeCodec() {}
+
+  static ByteString encode(List<Data> ranges) {
+    ByteString.Output bytes = ByteString.newOutput();
+    CodedOutputStream out = CodedOutputStream.newInstance(bytes);
+    try {
+      long end = 0;
+      for (Data range : ranges) {
+        writeDistance(out, range.start() - end);
+        writeDistance(out, range.bytes());
+        end = range.end();
+      }
+      out.flush();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteString();
+  }
+
+  /** A positive number counts pages, and a negative one bytes. */
+  private static void writeDistance(CodedOutputStream out, long bytes) throws IOException {
+    Preconditions.checkArgument(bytes >= 0, "the ranges are not sorted");
+    out.writeSInt64NoTag(bytes % PAGE == 0 ? bytes / PAGE : -bytes);
+  }
+
+  private static long readDistance(CodedInputStream in) throws IOException {
+    long number = in.readSInt64();
+    return number < 0 ? -number : number * PAGE;
+  }
+
+  static List<Data> decode(Diff diff) {
+    List<Data> ranges = new ByteRangeList();
+    for (int i = 0; i + 1 < diff.getRangesCount(); i += 2) {
+      ranges.add(new Data(diff.getRanges(i), diff.getRanges(i + 1)));
+    }
+    CodedInputStream in = diff.getDistances().newCodedInput();
+    try {
+      long end = 0;
+      while (!in.isAtEnd()) {
+        long start = end + readDistance(in);
+        end = start + readDistance(in);
+        ranges.add(new Data(start, end));
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return ranges;
+  }
+
+  public static Diff forMemory(Diff diff) {
+    return diff.toBuilder().clearRanges().setDistances(encode(decode(diff))).build();
+  }
+
+  public static Diff forDisk(Diff diff) {
+    Diff.Builder plain = diff.toBuilder().clearRanges().clearDistances();
+    decode(diff).forEach(range -> plain.addRanges(range.start()).addRanges(range.end()));
+    return plain.build();
+  }
+
+  public static DirectoryRecord convert(DirectoryRecord record, UnaryOperator<Diff> form) {
+    DirectoryRecord.Builder next = record.toBuilder();
+    record.getLastDiffsMap().forEach((name, diff) -> next.putLastDiffs(name, form.apply(diff)));
+    record
+        .getSkippedDiffsMap()
+        .forEach((name, diff) -> next.putSkippedDiffs(name, form.apply(diff)));
+    record.getStaleFilesMap().forEach((name, diff) -> next.putStaleFiles(name, form.apply(diff)));
+    return next.build();
+  }
+
+  public static Publication convert(Publication entry, UnaryOperator<Diff> form) {
+    Publication.Builder next = entry.toBuilder();
+    entry.getDiffsMap().forEach((name, diff) -> next.putDiffs(name, form.apply(diff)));
+    return (entry.hasDirectory() ? next.setDirectory(convert(entry.getDirectory(), form)) : next)
+        .build();
+  }
+
+  public static Claim convert(Claim claim, UnaryOperator<Diff> form) {
+    return claim.hasDirectory()
+        ? claim.toBuilder().setDirectory(convert(claim.getDirectory(), form)).build()
+        : claim;
+  }
+}

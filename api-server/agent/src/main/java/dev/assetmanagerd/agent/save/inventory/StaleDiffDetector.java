@@ -1,0 +1,102 @@
+package dev.assetmanagerd.agent.save.inventory;
+
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/**
+ * Finds files that hold pages of an older snapshot. Firecracker does not truncate the file that it
+ * writes a diff to, so a diff in such a file would bring those pages back.
+ */
+final class StaleDiffDetector {
+  /** A file that still has data in so many of its old ranges was not truncated. */
+  private static final int SAMPLED_RANGES = 1024;
+
+  private StaleDiffDetector() {}
+
+  /**
+   * The files that are stale once a save is attempted. A file that is newer than the save may be
+   * the next diff.
+   */
+  static Map<String, Diff> after(
+      VmFiles directory, VmDirectoryInventory inventory, List<SaveFile> saved) throws IOException {
+    List<SaveFile> memory =
+        saved.stream()
+            .filter(
+                file ->
+                    file.isDiff()
+                        || file.requested().getShared()
+                        || file.role() == VmFileRole.MEMORY)
+            .toList();
+    return find(
+        directory,
+        inventory,
+        other ->
+            saved.stream().noneMatch(file -> file.source().equals(other))
+                && memory.stream()
+                    .anyMatch(
+                        file ->
+                            file.sizeBytes() == other.sizeBytes()
+                                && (other.modifiedNanos() <= file.source().modifiedNanos()
+                                    || inventory
+                                        .record()
+                                        .containsStaleFiles(other.stamp().getIdentity()))));
+  }
+
+  /** The files that an earlier run has left in a directory where a snapshot is being prepared. */
+  static Map<String, Diff> atPrepare(VmFiles directory, DirectoryRecord record) throws IOException {
+    Set<Long> sizes =
+        record.getPrepared().getVariant().getFilesList().stream()
+            .filter(file -> file.getSecret() && !Manifests.isInherited(file))
+            .map(SetFile::getSizeBytes)
+            .collect(Collectors.toSet());
+    return sizes.isEmpty()
+        ? Map.of()
+        : find(
+            directory,
+            VmDirectoryInventory.read(directory, record, List.of()),
+            file -> sizes.contains(file.sizeBytes()) && !record.containsPlaced(file.name()));
+  }
+
+  private static Map<String, Diff> find(
+      VmFiles directory, VmDirectoryInventory inventory, Predicate<VmFileInfo> isOlderMemory)
+      throws IOException {
+    Map<String, Diff> stale = new HashMap<>();
+    for (VmFileInfo file : inventory.files().values()) {
+      if (inventory.mayBeFromVmm(file) && isOlderMemory.test(file)) {
+        List<Data> data = dataOf(directory.file(file.name()));
+        if (!data.isEmpty()) {
+          List<Data> sample =
+              Lists.transform(
+                  Lists.partition(data, 1 + data.size() / SAMPLED_RANGES), part -> part.get(0));
+          stale.put(
+              file.stamp().getIdentity(),
+              JournalMessages.diff(sample).setModifiedNanos(file.modifiedNanos()).build());
+        }
+      }
+    }
+    return Map.copyOf(stale);
+  }
+
+  private static List<Data> dataOf(VmFile file) throws IOException {
+    try {
+      return file.data();
+    } catch (AccessDeniedException e) {
+      return List.of(); // it cannot be saved either
+    }
+  }
+}

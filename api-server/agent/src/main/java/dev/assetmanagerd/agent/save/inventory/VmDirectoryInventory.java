@@ -1,0 +1,173 @@
+package dev.assetmanagerd.agent.save.inventory;
+
+import com.google.common.collect.ImmutableSortedMap;
+import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.save.inventory.VmFileInfo.Trait;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.manifest.VmSettingsFile;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The files of a VM's directory at one point in time, with the agent's record of that directory.
+ * Only {@link #read} does I/O.
+ *
+ * @param files the regular files, by name
+ * @param indirectDisks the symbolic links, block devices and subdirectories that may be or hold a
+ *     disk
+ * @param complete false if the directory has more entries than are listed
+ */
+public record VmDirectoryInventory(
+    DirectoryRecord record,
+    ImmutableSortedMap<String, VmFileInfo> files,
+    Set<String> indirectDisks,
+    boolean complete) {
+
+  /**
+   * The listing of a directory is limited, so recorded and named files are also looked up by name.
+   */
+  public static VmDirectoryInventory read(
+      VmFiles directory, DirectoryRecord record, List<SnapshotFile> named) throws IOException {
+    List<String> listed = directory.names();
+    Set<String> names = new TreeSet<>(listed);
+    names.addAll(List.of(Manifests.FILE_NAME, VmSettingsFile.NAME));
+    names.addAll(record.getPlacedMap().keySet());
+    record.getLast().getVariant().getFilesList().forEach(file -> names.add(file.getName()));
+    named.stream().limit(Manifests.MAX_FILES).map(SaveRequest::sourceOf).forEach(names::add);
+    ImmutableSortedMap.Builder<String, VmFileInfo> files = ImmutableSortedMap.naturalOrder();
+    Set<String> indirectDisks = new HashSet<>();
+    for (String name : names) {
+      Optional<VmFile> file = directory.find(name);
+      if (file.isPresent()) {
+        files.put(name, VmFileInfo.read(directory, name, file.get()));
+      } else if (listed.contains(name) && mayLeadToDisk(directory, name)) {
+        indirectDisks.add(name);
+      }
+    }
+    return new VmDirectoryInventory(
+        record,
+        files.buildOrThrow(),
+        Set.copyOf(indirectDisks),
+        listed.size() < VmFiles.MAX_LISTED);
+  }
+
+  private static boolean mayLeadToDisk(VmFiles directory, String name) throws IOException {
+    return directory.isLinkOrBlockDevice(name)
+        ? DiskDetector.mayBeDisk(name)
+        : directory.namesIn(name).stream()
+            .anyMatch(
+                inner ->
+                    DiskDetector.isTpmState(inner)
+                        || (DiskDetector.hasDiskEnding(inner) && DiskDetector.mayBeDisk(inner)));
+  }
+
+  VmDirectoryInventory withRecord(DirectoryRecord other) {
+    return new VmDirectoryInventory(other, files, indirectDisks, complete);
+  }
+
+  public Optional<VmFileInfo> find(String name) {
+    return Optional.ofNullable(files.get(name));
+  }
+
+  /**
+   * The writable disks that the agent has prepared or saved here, whatever their names and
+   * contents.
+   */
+  Set<String> recordedDisks() {
+    Set<String> names =
+        new TreeSet<>(Maps.filterValues(record.getPlacedMap(), Placed::getWritable).keySet());
+    names.addAll(Maps.filterValues(files, file -> file.is(Trait.PREPARED_DISK)).keySet());
+    record.getLast().getVariant().getFilesList().stream()
+        .filter(file -> file.getSecret() && !file.getShared())
+        .forEach(file -> names.add(file.getName()));
+    names.removeAll(vmmFiles());
+    names.remove(VmSettingsFile.NAME);
+    return names;
+  }
+
+  /**
+   * The disks that a save includes without being told: the recorded ones, and those that the caller
+   * has added.
+   */
+  Set<String> disks() {
+    Set<String> names = recordedDisks();
+    // Whoever links a disk may keep it outside on purpose, and link it again at the next start.
+    unrecorded()
+        .filter(
+            file ->
+                DiskDetector.isDisk(file) && file.is(Trait.WRITABLE) && !file.is(Trait.HARD_LINKED))
+        .forEach(file -> names.add(file.name()));
+    return names;
+  }
+
+  /** All that may be a disk, and that no prepare has placed. */
+  Set<String> possibleDisks() {
+    Set<String> names = new TreeSet<>(indirectDisks);
+    unrecorded().filter(DiskDetector::mayBeDisk).forEach(file -> names.add(file.name()));
+    names.removeAll(record.getPlacedMap().keySet());
+    return names;
+  }
+
+  /** The files that were neither prepared nor saved as memory or state. */
+  private Stream<VmFileInfo> unrecorded() {
+    Set<String> known = vmmFiles();
+    known.addAll(record.getVmmSourcesList());
+    known.addAll(record.getPlacedMap().keySet());
+    known.add(VmSettingsFile.NAME);
+    return files.values().stream().filter(file -> !known.contains(file.name()));
+  }
+
+  /** A caller may make its snapshots read-only, so only prepared read-only files are ruled out. */
+  boolean mayBeFromVmm(VmFileInfo file) {
+    return file.is(Trait.WRITABLE)
+        || record.getPlacedMap().values().stream().noneMatch(file::isSameFileAs);
+  }
+
+  /** The names of memory and state in the VM's earlier saves. */
+  public Set<String> vmmFiles() {
+    return Stream.of(record.getPrepared(), record.getLast())
+        .flatMap(set -> VmFileRole.vmmFiles(set.getVariant(), set.getInfo().getNote()).stream())
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /**
+   * A new state file shows that the VM was paused. Memory does not: QEMU keeps it in a file while
+   * the VM runs.
+   */
+  public List<String> unsavedStates() {
+    Set<String> disks = disks();
+    return files.keySet().stream()
+        .filter(name -> VmFileRole.of(name, false) == VmFileRole.STATE)
+        .filter(name -> !disks.contains(name) && !isSaved(name))
+        .toList();
+  }
+
+  /** The state files and disks that have changed since they were last prepared or saved. */
+  List<String> unsaved() {
+    return Stream.concat(
+            unsavedStates().stream(),
+            disks().stream().filter(name -> files.containsKey(name) && !isSaved(name)))
+        .toList();
+  }
+
+  /** Whether a file exists, and is unchanged since it was prepared or saved under any name. */
+  boolean isSaved(String name) {
+    VmFileInfo file = files.get(name);
+    return file != null
+        && Stream.concat(
+                record.getPlacedMap().values().stream(), record.getPublishedMap().values().stream())
+            .anyMatch(file::isUnchangedSince);
+  }
+}

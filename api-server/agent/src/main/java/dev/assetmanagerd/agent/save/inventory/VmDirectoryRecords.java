@@ -1,0 +1,563 @@
+package dev.assetmanagerd.agent.save.inventory;
+
+import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
+
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.Collections2;
+import com.google.common.collect.ListMultimap;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.manifest.VmSettingsFile;
+import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.storage.file.FileVersion;
+import dev.assetmanagerd.storage.place.FilePlacer;
+import dev.assetmanagerd.storage.place.PlacementItem;
+import dev.assetmanagerd.storage.place.PlacementMode;
+import dev.assetmanagerd.storage.place.PlacementSource;
+import dev.assetmanagerd.storage.place.PrivateBlobSharing;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers what this agent has prepared and published in each VM's directory, where the VM cannot
+ * write. A record outlives its directory for a while, because a mount may come back. Thread-safe;
+ * blocks for I/O.
+ */
+public final class VmDirectoryRecords {
+  private static final Logger log = LoggerFactory.getLogger(VmDirectoryRecords.class);
+
+  /** An ACL on ext4 has room for about 500 users, so a burst of VMs cannot wait for the timer. */
+  private static final int USERS_BETWEEN_SWEEPS = 100;
+
+  /** For the records of absent directories that own no VM. Nearly all of those were deleted. */
+  private static final int MAX_ABSENT_BYTES = 1 << 20;
+
+  private static final String LOST = "this agent has lost its record of the directory";
+
+  private static final String REBOOTED = "the host has rebooted";
+
+  /** The only doubt about a diff that a caller can rule out: by keeping the VM paused. */
+  public static final String UNREAD = "an earlier save could not read the directory";
+
+  private final Path root;
+  private final FilePlacer placement;
+  private final String bootId;
+
+  /** By the identity of the directory. */
+  private final Map<String, DirectoryRecord> records = new ConcurrentHashMap<>();
+
+  /** The identities of the directories whose records had to be restored from copies. */
+  private final Set<String> lostAtStart = ConcurrentHashMap.newKeySet();
+
+  /** The secret files that ended VMs may still read: their paths in the cache, by identity. */
+  private final Map<String, String> toRevoke = new ConcurrentHashMap<>();
+
+  /**
+   * The identities of the directories that are absent, each with the number of the sweep that
+   * noticed it.
+   */
+  private final Map<String, Long> absent = new ConcurrentHashMap<>();
+
+  @GuardedBy("this")
+  private long sweeps;
+
+  /** The instances whose last save belongs to a VM that they do not own. */
+  private volatile Set<String> released = Set.of();
+
+  private final AtomicInteger newUsers = new AtomicInteger();
+
+  /**
+   * The inode and time of each directory at the last sweep, by its identity. Comparing these is
+   * much cheaper than opening it.
+   */
+  @GuardedBy("this")
+  private Map<String, Object> lastSeen = Map.of();
+
+  public VmDirectoryRecords(Path root, FilePlacer placement, String bootId) throws IOException {
+    this.bootId = bootId;
+    this.root = root;
+    this.placement = placement;
+    for (Path file : ChecksummedFiles.list(root)) {
+      try {
+        DirectoryRecord record =
+            DiffRangeCodec.convert(
+                DirectoryRecord.parseFrom(ChecksummedFiles.read(file)), DiffRangeCodec::forMemory);
+        if (file.endsWith(record.getIdentity())) {
+          records.put(record.getIdentity(), record);
+          scheduleRevocation(record);
+          continue;
+        }
+      } catch (IOException e) {
+        log.warn("the history of a VM's directory is lost, as after a power cut: {}", e.toString());
+      }
+      DurableFiles.discard(file);
+    }
+    List.copyOf(records.values()).forEach(this::recordReboot);
+  }
+
+  /**
+   * Looks at a directory as early as possible after a reboot, so that later snapshots count as new.
+   */
+  private void recordReboot(DirectoryRecord record) {
+    if (record.getBootId().equals(bootId)) {
+      return;
+    }
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      if (directory.identity().startsWith(record.getIdentity())) {
+        put(inThisBoot(directory, record));
+      }
+    } catch (IOException e) {
+      log.debug("{} is checked at its next use: {}", record.getPath(), e.toString());
+    }
+  }
+
+  /**
+   * After a reboot, any file may lack writes that were not flushed, even if its time says
+   * otherwise.
+   */
+  private DirectoryRecord inThisBoot(VmFiles directory, DirectoryRecord record) throws IOException {
+    if (record.getBootId().equals(bootId)) {
+      return record;
+    }
+    DirectoryRecord.Builder next = record.toBuilder().setBootId(bootId);
+    if (!record.getBootId().isEmpty()) {
+      next.clearBeforeReboot().setDiffDoubt(REBOOTED);
+      VmDirectoryInventory.read(directory, record, List.of())
+          .files()
+          .values()
+          .forEach(file -> next.addBeforeReboot(file.stamp()));
+    }
+    return next.build();
+  }
+
+  public Optional<DirectoryRecord> find(VmFiles directory) throws IOException {
+    DirectoryRecord record = records.get(directory.identity());
+    DirectoryRecord old = record == null ? records.get(directory.handle()) : null;
+    if (old == null) {
+      return Optional.ofNullable(record);
+    }
+    // Records of format level 7 have only the handle.
+    try (VmFiles recorded = placement.open(Path.of(old.getPath()))) {
+      return recorded.identity().equals(directory.identity()) ? Optional.of(old) : Optional.empty();
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Takes the inventory for a save, and records the attempt.
+   *
+   * @param named the files that the caller has named
+   * @param adapter turns the call into a request
+   */
+  public SaveInput recordAttempt(
+      VmFiles directory,
+      String path,
+      List<SnapshotFile> named,
+      Function<VmDirectoryInventory, SaveRequest> adapter)
+      throws IOException {
+    // The VM's directory may be unmounted, so that the path leads to another one.
+    String identity = directory.identity();
+    recordUnread(path, named, record -> !identity.startsWith(record.getIdentity()));
+    while (true) {
+      Optional<DirectoryRecord> before = find(directory);
+      VmDirectoryInventory inventory =
+          VmDirectoryInventory.read(
+              directory,
+              before.isPresent()
+                  ? inThisBoot(directory, before.get())
+                  : begin(directory, path).build(),
+              named);
+      SaveInput input = SaveInput.read(directory, adapter.apply(inventory), inventory);
+      DirectoryRecord record = SaveAttempts.recorded(directory, input);
+      if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
+        return input.withRecord(record);
+      }
+    }
+  }
+
+  /** Records an attempt whose files could not be read. The next diff may lack any of its pages. */
+  public void recordUnread(String path, List<SnapshotFile> named) {
+    recordUnread(path, named, record -> true);
+  }
+
+  private void recordUnread(
+      String path, List<SnapshotFile> named, Predicate<DirectoryRecord> unread) {
+    if (named.stream().allMatch(SnapshotFile::getDisk)) {
+      return;
+    }
+    Path directory = Path.of(path);
+    records.values().stream()
+        .filter(record -> directory.equals(Path.of(record.getPath())))
+        .filter(unread)
+        .forEach(this::doubtNextDiff);
+  }
+
+  void doubtNextDiff(DirectoryRecord found) {
+    DirectoryRecord record = found;
+    while (record != null && !record.getDiffDoubt().endsWith(UNREAD)) {
+      String doubt =
+          record.getDiffDoubt().isEmpty() ? UNREAD : record.getDiffDoubt() + ", and " + UNREAD;
+      if (putIf(record.toBuilder().setDiffDoubt(doubt).build(), Optional.of(record)::equals)) {
+        return;
+      }
+      record = records.get(record.getIdentity());
+    }
+  }
+
+  /** Whether the VMM may have written pages for a save that the record does not show. */
+  public static boolean mayLackAttempts(DirectoryRecord record) {
+    return record.getDiffDoubt().endsWith(UNREAD) || record.getDiffDoubt().endsWith(LOST);
+  }
+
+  /** The records of the directories that were there at the last sweep. */
+  public Collection<DirectoryRecord> all() {
+    return Collections2.filter(
+        records.values(), record -> !absent.containsKey(record.getIdentity()));
+  }
+
+  public Collection<DirectoryRecord> includingAbsent() {
+    return records.values();
+  }
+
+  private DirectoryRecord.Builder begin(VmFiles directory, String path) throws IOException {
+    return DirectoryRecord.newBuilder()
+        .setPath(path)
+        .setIdentity(directory.identity())
+        .setBootId(bootId)
+        .setInstance(UUID.randomUUID().toString());
+  }
+
+  /**
+   * Looks at the files of a prepare. The result records them, once they are in place, and returns
+   * warnings.
+   */
+  public Supplier<List<String>> preparing(
+      AssetResolver.PlacedSet placed, VmFiles directory, KnownSet set) {
+    PrepareAssetsRequest request = placed.request();
+    try {
+      DirectoryRecord.Builder record =
+          begin(directory, request.getTargetPath())
+              .setPrepared(set)
+              .setLast(set)
+              .setHolder(request.getPreparedFor())
+              .setMonitor(request.getMonitor());
+      Optional<DirectoryRecord> before = find(directory);
+      // A reused directory may still have files that the VMM wrote in an earlier run.
+      before.ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
+      placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
+      for (PlacementItem item : placed.items()) {
+        var file =
+            VmFileInfo.stampOf(directory.file(item.fileName())).toBuilder()
+                .setWritable(item.mode() == PlacementMode.COPY);
+        if (item.secret()
+            && !file.getWritable()
+            && item.source() instanceof PlacementSource.OfFile blob) {
+          file.setSecretBlob(blob.path().toString());
+        }
+        record.putPlaced(item.fileName(), file.build());
+      }
+      DirectoryRecord fresh =
+          record.putAllStaleFiles(StaleDiffDetector.atPrepare(directory, record.build())).build();
+      DirectoryRecord next;
+      if (directory.isNew(FilePlacer.MANIFEST)) {
+        next = fresh;
+      } else if (before.isPresent()) {
+        next = repeated(inThisBoot(directory, before.get()), fresh, directory::isNew);
+      } else {
+        next = fresh.toBuilder().setDiffDoubt(LOST).build();
+      }
+      // After a crash, a repeated prepare knows the files only if their record came first.
+      boolean early =
+          directory.isNew(FilePlacer.MANIFEST) && (set.getInfo().hasVm() || before.isEmpty());
+      if (early) {
+        put(next);
+      }
+      return () -> {
+        if (!early) {
+          put(next);
+        }
+        countUser(placed);
+        return next.getDiffDoubt().isEmpty()
+            ? List.of()
+            : List.of(
+                "the next snapshot from this directory must be a full one, because "
+                    + next.getDiffDoubt());
+      };
+    } catch (IOException e) {
+      String warning =
+          request.getTargetPath()
+              + " has no history, so its snapshots must name their parent: "
+              + e;
+      return () -> List.of(warning);
+    }
+  }
+
+  /**
+   * A repeated prepare keeps the history, as it keeps the disks. Nothing shows for sure whether the
+   * VM runs on, or starts again from the set.
+   */
+  private static DirectoryRecord repeated(
+      DirectoryRecord before, DirectoryRecord fresh, Predicate<String> made) {
+    DirectoryRecord.Builder record = before.toBuilder();
+    boolean resumes =
+        fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(VmFileRole::isSaved);
+    if (before.getSequence() > 0) {
+      String unknown = before.getDiffDoubt().endsWith(UNREAD) ? UNREAD : LOST;
+      record.setDiffDoubt(
+          quoting(
+                  "%s was prepared here again after the snapshot %s",
+                  fresh.getPrepared().getId(), before.getLast().getId())
+              + (mayLackAttempts(before) ? ", and " + unknown : ""));
+    } else {
+      // The VM may start from the prepared set again, without the pages that it has written so far.
+      record.putAllStaleFiles(fresh.getStaleFilesMap());
+      if (before.getDiffDoubt().equals(REBOOTED)) {
+        record.clearDiffDoubt();
+      }
+    }
+    if (!fresh.getMonitor().isEmpty()) {
+      record.setMonitor(fresh.getMonitor());
+    }
+    if (fresh.hasUid()) {
+      record.setUid(fresh.getUid());
+    }
+    fresh
+        .getPlacedMap()
+        .forEach(
+            (name, file) -> {
+              if (!file.getWritable() || made.test(name) || !before.containsPlaced(name)) {
+                record.putPlaced(name, file);
+              }
+              if (resumes
+                  && file.getWritable()
+                  && made.test(name)
+                  && !name.equals(VmSettingsFile.NAME)) {
+                record
+                    .setLast(before.getPrepared())
+                    .clearLastDiffs(); // a VM that runs on would need no new copy
+              }
+            });
+    return record.build();
+  }
+
+  private void countUser(AssetResolver.PlacedSet placed) {
+    if (placed.owner().isPresent()
+        && placed.items().stream().anyMatch(PlacementItem::secret)
+        && newUsers.incrementAndGet() % USERS_BETWEEN_SWEEPS == 0) {
+      sweep();
+    }
+  }
+
+  /** No VM waits for a flush here: the journal has the record until {@link #flush}. */
+  public void put(DirectoryRecord record) {
+    var unused = putIf(record, before -> true);
+  }
+
+  /** Returns false if another call has changed the record meanwhile. */
+  private boolean putIf(DirectoryRecord record, Predicate<Optional<DirectoryRecord>> expected) {
+    DirectoryRecord now =
+        records.compute(
+            record.getIdentity(),
+            (identity, before) -> {
+              if (!expected.test(Optional.ofNullable(before))) {
+                return before;
+              }
+              if (before != null && !before.getInstance().equals(record.getInstance())) {
+                scheduleRevocation(before);
+              }
+              Path file = root.resolve(identity);
+              byte[] bytes =
+                  ChecksummedFiles.encode(DiffRangeCodec.convert(record, DiffRangeCodec::forDisk));
+              try {
+                ChecksummedFiles.createDirectory(root);
+                if (before == null) {
+                  Files.write(file, bytes); // a partial write fails its checksum
+                } else {
+                  Files.move(
+                      Files.write(DurableFiles.temporaryOf(file), bytes),
+                      file,
+                      StandardCopyOption.ATOMIC_MOVE);
+                }
+              } catch (IOException e) {
+                DurableFiles.discard(file); // an outdated record would name the wrong parent
+                log.warn(
+                    "a restart would lose the history of {}: {}", record.getPath(), e.toString());
+              }
+              return record;
+            });
+    return record.equals(now);
+  }
+
+  /**
+   * Takes a record from the journal or a claim, unless a newer one is known. Pass the copies oldest
+   * first, because a reused directory has one for each run.
+   */
+  public void recover(DirectoryRecord record) {
+    DirectoryRecord known = records.get(record.getIdentity());
+    if (known == null) {
+      lostAtStart.add(record.getIdentity());
+    }
+    boolean lost = lostAtStart.contains(record.getIdentity());
+    if (known == null
+        || (known.getInstance().equals(record.getInstance())
+            ? known.getSequence() < record.getSequence()
+            : lost)) {
+      // The lost record may have known of a refused diff.
+      DirectoryRecord recovered =
+          (known == null || lost || known.getDiffDoubt().contains(LOST))
+              ? record.toBuilder().setDiffDoubt(LOST).build()
+              : record;
+      put(recovered);
+      recordReboot(recovered);
+    }
+  }
+
+  public void flush(DirectoryRecord record) throws IOException {
+    try {
+      DurableFiles.syncFile(root.resolve(record.getIdentity()));
+      DurableFiles.syncDirectory(root);
+    } catch (NoSuchFileException e) {
+      // The VM has ended.
+    }
+  }
+
+  /**
+   * Finds the directories that are absent, and revokes their users' right to read shared memory.
+   */
+  public synchronized void sweep() {
+    sweeps++;
+    Map<String, Object> seen = new HashMap<>();
+    for (DirectoryRecord record : List.copyOf(records.values())) {
+      Object fingerprint = fingerprint(record);
+      if (fingerprint.equals(lastSeen.get(record.getIdentity()))
+          || (!(fingerprint instanceof NoSuchFileException) && !isGone(record))) {
+        seen.put(record.getIdentity(), fingerprint);
+        absent.remove(record.getIdentity());
+      } else if (absent.putIfAbsent(record.getIdentity(), sweeps) == null) {
+        scheduleRevocation(record);
+      }
+    }
+    lastSeen = seen;
+    if (!toRevoke.isEmpty()) {
+      revoke();
+    }
+  }
+
+  /** Notes which directories have no further use for their last save. */
+  public void recordReleased(Set<String> ownerInstances) {
+    // Only SaveVm records the uses of files. PublishSnapshot needs no owner.
+    released =
+        records.values().stream()
+            .filter(
+                record ->
+                    record.getLast().getInfo().hasVm()
+                        && record.getLast().getInfo().getNote().hasUses())
+            .map(DirectoryRecord::getInstance)
+            .filter(instance -> !ownerInstances.contains(instance))
+            .collect(Collectors.toUnmodifiableSet());
+  }
+
+  /** The records of the directories from which another save is to be expected. */
+  public Collection<DirectoryRecord> inUse() {
+    return Collections2.filter(all(), record -> !released.contains(record.getInstance()));
+  }
+
+  /** Forgets the directories that have been absent longest, but never one that owns a VM. */
+  public synchronized void forgetAbsent(Set<String> ownerInstances) {
+    List<String> latestFirst =
+        absent.entrySet().stream()
+            .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
+            .map(Map.Entry::getKey)
+            .toList();
+    long bytes = 0;
+    for (String identity : latestFirst) {
+      DirectoryRecord record = Objects.requireNonNull(records.get(identity));
+      if (!ownerInstances.contains(record.getInstance())) {
+        bytes += record.getSerializedSize();
+        if (bytes > MAX_ABSENT_BYTES && records.remove(identity, record)) {
+          absent.remove(identity);
+          DurableFiles.discard(root.resolve(identity));
+        }
+      }
+    }
+  }
+
+  private static Object fingerprint(DirectoryRecord record) {
+    try {
+      return FileVersion.of(Path.of(record.getPath()));
+    } catch (IOException e) {
+      return e; // equals no other fingerprint
+    }
+  }
+
+  private void revoke() {
+    ListMultimap<String, PrivateBlobSharing.Reader> readers = ArrayListMultimap.create();
+    for (DirectoryRecord record : all()) {
+      OptionalInt uid = record.hasUid() ? OptionalInt.of(record.getUid()) : OptionalInt.empty();
+      record
+          .getPlacedMap()
+          .forEach(
+              (name, file) -> {
+                if (toRevoke.containsKey(file.getIdentity())) {
+                  readers.put(
+                      file.getIdentity(),
+                      new PrivateBlobSharing.Reader(Path.of(record.getPath(), name), uid));
+                }
+              });
+    }
+    toRevoke
+        .entrySet()
+        .removeIf(
+            file -> {
+              try {
+                return PrivateBlobSharing.keepOnly(
+                    Path.of(file.getValue()), file.getKey(), readers.get(file.getKey()));
+              } catch (IOException e) {
+                log.debug("cannot check who may read {}", file.getValue(), e);
+                return false;
+              }
+            });
+  }
+
+  private void scheduleRevocation(DirectoryRecord record) {
+    record.getPlacedMap().values().stream()
+        .filter(file -> record.hasUid() && !file.getSecretBlob().isEmpty())
+        .forEach(file -> toRevoke.put(file.getIdentity(), file.getSecretBlob()));
+  }
+
+  public boolean isGone(DirectoryRecord record) {
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      return !directory.identity().startsWith(record.getIdentity());
+    } catch (IOException e) {
+      return Files.notExists(Path.of(record.getPath()));
+    }
+  }
+}

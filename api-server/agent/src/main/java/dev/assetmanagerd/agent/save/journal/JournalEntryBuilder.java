@@ -1,0 +1,151 @@
+package dev.assetmanagerd.agent.save.journal;
+
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
+import dev.assetmanagerd.agent.save.validate.SavePlan;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.SnapshotDetails;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import java.util.Optional;
+
+/** Builds the journal's entry for a new save. */
+public final class JournalEntryBuilder {
+  private JournalEntryBuilder() {}
+
+  /** Describes a save whose files are not copied yet, so that the cluster can be asked about it. */
+  public static Publication planned(SaveReceipt receipt, SavePlan plan) {
+    SaveRequest request = plan.request();
+    CreateSetRequest set = registration(receipt, plan);
+    Publication.Builder entry =
+        Publication.newBuilder()
+            .setToken(receipt.token())
+            .setCallerKey(receipt.callerKey())
+            .setAcceptedAt(receipt.time().getEpochSecond())
+            .putAllHeaders(receipt.headers())
+            .setSet(set)
+            .setParent(plan.parent())
+            .setContent(content(set, plan));
+    entry.getResponseBuilder().setId(set.getId()).setLeaseId(set.getLease().getLeaseId());
+    Warnings.add(entry.getResponseBuilder(), plan.warnings());
+    if (request.call() instanceof SaveVmRequest save) {
+      // The stored format describes both kinds of call in this field.
+      entry
+          .setSave(save)
+          .setRun(request.run())
+          .getRequestBuilder()
+          .setDirectory(request.directory())
+          .setVm(set.getVm())
+          .addAllFiles(request.files());
+    } else {
+      entry.setRequest((PublishSnapshotRequest) request.call());
+    }
+    return entry.build();
+  }
+
+  private static CreateSetRequest registration(SaveReceipt receipt, SavePlan plan) {
+    CreateSetRequest.Builder set = plan.request().set().toBuilder();
+    if (set.getId().isEmpty()) {
+      set.setId(receipt.token());
+    }
+    if (set.hasLease()) {
+      set.getLeaseBuilder().setLeaseId(receipt.leaseId());
+    }
+    set.getNoteBuilder().setHostKernel(HostProperties.kernel()).addAllDoubts(plan.doubts());
+    return set.setPublication(receipt.token())
+        .setKeepProofs(receipt.keepProofs())
+        .setSeenRevision(SaveAncestry.seen(plan.parent(), set.getVm().getName()))
+        .build();
+  }
+
+  private static KnownSet content(CreateSetRequest set, SavePlan plan) {
+    int ancestors = SnapshotRequestChecks.MAX_ANCESTORS - 1;
+    return KnownSet.newBuilder()
+        .setId(set.getId())
+        .setPublication(set.getPublication())
+        .addHistory(set.getId())
+        .addAllHistory(Iterables.limit(plan.parent().getHistoryList(), ancestors))
+        .addMarks(set.getPublication())
+        .addAllMarks(Iterables.limit(plan.parent().getMarksList(), ancestors))
+        .addAllMembers(plan.members())
+        .addAllProofs(plan.origin().getProofsList())
+        .setVariant(
+            Variant.newBuilder()
+                .putAllRequires(plan.request().allRequirements())
+                .addAllFiles(Lists.transform(plan.files(), PlannedSaveFile::file)))
+        .build();
+  }
+
+  /**
+   * Completes a planned entry.
+   *
+   * @param verdict what the cluster has said about the VM; empty if it has not answered
+   */
+  public static Publication captured(
+      Publication planned, CapturedSave save, CheckSnapshotResponse verdict, SaveAncestry lineage) {
+    Optional<String> conflict = lineage.conflict(planned, verdict);
+    Publication.Builder entry =
+        planned.toBuilder()
+            .putAllDiffs(save.diffs())
+            .putAllLinkedNanos(save.linkedNanos())
+            .setConflict(conflict.isPresent());
+    if (planned.getSet().getSeenRevision() == 0 && verdict.getRevision() != 0) {
+      // A save that conflicts with the VM's head must not claim to have seen it.
+      entry.getSetBuilder().setSeenRevision(conflict.isPresent() ? 1 : verdict.getRevision());
+    }
+    entry.getContentBuilder().setInfo(details(entry.getSet(), planned.getParent()));
+    if (!save.plan().request().packed()) {
+      Packs.warningOfZeros(holeBytes(save))
+          .ifPresent(
+              text ->
+                  Warnings.add(
+                      entry.getResponseBuilder(), WarningReason.SAVE_INEFFICIENT.of(text)));
+    }
+    conflict.ifPresent(
+        why ->
+            Warnings.add(
+                entry.getResponseBuilder(),
+                WarningReason.SAVE_BLOCKED.of(why + ", so it stays pending")));
+    return entry
+        .setDirectory(save.plan().nextRecord().toBuilder().setLast(entry.getContent()))
+        .build();
+  }
+
+  /** Adds packs that were written before the save was accepted, so that the upload reuses them. */
+  public static Publication withPacks(Publication entry, Variant packs) {
+    return entry.toBuilder().setPlan(packs).build();
+  }
+
+  private static long holeBytes(CapturedSave save) {
+    return save.plan().files().stream()
+        .map(PlannedSaveFile::file)
+        .mapToLong(
+            file ->
+                file.getSizeBytes()
+                    - save.dataBytes().getOrDefault(file.getName(), file.getSizeBytes()))
+        .sum();
+  }
+
+  /** A snapshot without a VM passes on what its parent knows about its VM. */
+  private static SnapshotDetails details(CreateSetRequest set, KnownSet parent) {
+    SnapshotDetails.Builder details =
+        set.hasVm()
+            ? SnapshotDetails.newBuilder()
+                .setVm(set.getVm())
+                .putAllLabels(set.getLabelsMap())
+                .setRevision(set.getSeenRevision())
+            : parent.getInfo().toBuilder().clearWarnings();
+    return details.setNote(SnapshotRequestChecks.noteOf(set)).build();
+  }
+}

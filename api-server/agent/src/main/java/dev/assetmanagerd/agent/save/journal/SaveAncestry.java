@@ -1,0 +1,117 @@
+package dev.assetmanagerd.agent.save.journal;
+
+import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
+
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
+import dev.assetmanagerd.set.v1.CreateSetRequest;
+import dev.assetmanagerd.set.v1.GetSetResponse;
+import dev.assetmanagerd.storage.blob.Sha256;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Determines the ancestry of snapshots. Ids can be reused, so it compares checksums and tokens. */
+public record SaveAncestry(SaveJournal journal) {
+  /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
+  public List<String> ancestry(KnownSet set) {
+    List<String> names = new ArrayList<>();
+    for (int i = 0; i < set.getMarksCount(); i++) {
+      String mark = set.getMarks(i);
+      names.add(
+          set.getHistory(i)
+              + "@"
+              + (Sha256.isDigest(mark)
+                  ? mark
+                  : journal
+                      .find(mark)
+                      .filter(Publication::hasDurable)
+                      .map(entry -> entry.getDurable().getChecksum())
+                      .orElseGet(() -> SnapshotRequestChecks.markOf(mark))));
+    }
+    return names;
+  }
+
+  /** The saves under an earlier claim do not count. */
+  public static boolean isOfSameVm(CreateSetRequest one, CreateSetRequest other) {
+    return one.hasVm()
+        && one.getVm().getName().equals(other.getVm().getName())
+        && one.getClaim() == other.getClaim();
+  }
+
+  /** The revision of a VM that the descendants of a set have seen; 0 for none. */
+  public static long seen(KnownSet set, String vm) {
+    return set.getInfo().getVm().getName().equals(vm) ? set.getInfo().getRevision() : 0;
+  }
+
+  /** Why a snapshot can never become its VM's newest: it has lost, or comes from one that has. */
+  public Optional<String> lost(PublicationOrBuilder entry) {
+    return entry.getContent().getMarksList().stream()
+        .flatMap(mark -> journal.find(mark).stream())
+        .filter(one -> isOfSameVm(one.getSet(), entry.getSet()))
+
+        // A damaged one may only have been overtaken by its own descendants.
+        .filter(one -> !one.getDamaged() || one.getToken().equals(entry.getToken()))
+        .map(Publication::getLost)
+        .filter(why -> !why.isEmpty())
+        .findFirst();
+  }
+
+  /** Why a new snapshot is not expected to become its VM's newest. */
+  Optional<String> conflict(PublicationOrBuilder entry, CheckSnapshotResponse verdict) {
+    // Below format level 8, the cluster does not recognise a parent that is just being registered.
+    boolean reliable = verdict.getRevision() != 0 || entry.getParent().getPublication().isEmpty();
+    return Optional.of(verdict.getConflict())
+        .filter(why -> reliable && !why.isEmpty())
+        .or(() -> lost(entry))
+        .or(
+            () ->
+                journal.pendingOf(entry.getSet().getVm().getName()).stream()
+                    .filter(
+                        other ->
+                            entry.getSet().getClaim() == 0
+                                && !other.getConflict()
+                                && !SaveJournal.comesFrom(entry, other))
+                    .findFirst()
+                    .map(
+                        other ->
+                            quoting(
+                                "the VM has the pending snapshot %s, and this one does not come from it",
+                                other.getSet().getId())));
+  }
+
+  /**
+   * Returns the pending snapshot that will be a VM's newest.
+   *
+   * @param stored the cluster's newest; empty if it has none, or is away
+   */
+  public Optional<Publication> newest(List<Publication> pending, GetSetResponse stored) {
+    return pending.stream()
+        .filter(entry -> lost(entry).isEmpty())
+        .filter(
+            entry ->
+                stored.hasAsset()
+                    ? comesFrom(entry, stored)
+                    : pending.stream()
+                        .noneMatch(
+                            other -> other.getConflict() && SaveJournal.comesFrom(entry, other)))
+        // They are uploaded in this order, so the first of two siblings wins.
+        .reduce((newest, next) -> SaveJournal.comesFrom(next, newest) ? next : newest);
+  }
+
+  private boolean comesFrom(Publication entry, GetSetResponse stored) {
+    String id = stored.getAsset().getId();
+    List<String> names = ancestry(entry.getContent());
+    return names.contains(id + "@" + stored.getAsset().getChecksum())
+        || (stored.hasSnapshot()
+            ? names.contains(id + "@" + stored.getSnapshot().getPublication())
+            : !entry.getConflict()
+                && journal
+                    .pending(id)
+                    .filter(landing -> SaveJournal.comesFrom(entry, landing))
+                    .isPresent());
+  }
+}

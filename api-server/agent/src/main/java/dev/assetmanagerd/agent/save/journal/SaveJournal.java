@@ -1,0 +1,410 @@
+package dev.assetmanagerd.agent.save.journal;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.files.PageHashTableCache;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.settings.AgentSettings;
+import dev.assetmanagerd.storage.cache.BlobCache;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
+ * durable or discarded. It stays for a time after that, to answer calls that name its id or its
+ * idempotency key. Thread-safe; only changes wait for the disk.
+ */
+public final class SaveJournal {
+  private static final int MAX_PENDING = 4096;
+
+  /** A snapshot names a limited number of ancestors, and one of them must be durable. */
+  private static final int MAX_PENDING_ANCESTORS = 256;
+
+  /** The entries are in memory. More than 256 wait only while they are this small together. */
+  private static final long MAX_PENDING_BYTES = 16 << 20;
+
+  private static final int MAX_ENDED = 2048;
+  private static final Duration KEY_LIFE = Duration.ofHours(1);
+
+  private final JournalFiles disk;
+
+  private final OrphanedSaveFiles unknown;
+  private final BlobCache cache;
+  private final DurableSetFetcher durableSets;
+  private final VmDirectoryRecords directories;
+  private final FailPoints failPoints;
+
+  // By token.
+  private final Map<String, Publication> entries = new ConcurrentHashMap<>();
+  private final Map<String, PendingSaveFiles> files = new ConcurrentHashMap<>();
+
+  /** The tokens by the numbers of their entries. */
+  private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
+
+  /** Trimmed entries that still answer replays, by key. Other searches need not scan them. */
+  private final Map<String, Publication> trimmed = new ConcurrentHashMap<>();
+
+  private final AtomicLong ends = new AtomicLong();
+
+  @GuardedBy("this")
+  private long lastNumber;
+
+  public SaveJournal(
+      AgentSettings settings,
+      BlobCache cache,
+      SetFiles stored,
+      VmDirectoryRecords directories,
+      FailPoints failPoints)
+      throws IOException {
+    this(
+        new JournalFiles(settings.directory(), settings.cache().directory()),
+        new DurableSetFetcher(cache, stored, settings.prepare().fetchTimeout()),
+        directories,
+        failPoints);
+  }
+
+  public SaveJournal(
+      JournalFiles disk,
+      DurableSetFetcher durableSets,
+      VmDirectoryRecords directories,
+      FailPoints failPoints)
+      throws IOException {
+    this.disk = disk;
+    this.durableSets = durableSets;
+    this.cache = durableSets.cache();
+    this.unknown = new OrphanedSaveFiles(cache);
+    this.directories = directories;
+    this.failPoints = failPoints;
+    for (Publication entry : disk.recover(unknown)) {
+      entries.put(entry.getToken(), entry);
+      order.put(entry.getNumber(), entry.getToken());
+      lastNumber = Math.max(lastNumber, entry.getNumber());
+      if (isPending(entry)) {
+        PendingSaveFiles own =
+            new PendingSaveFiles(disk.directoryOf(entry.getToken()), cache.reservations(), entry);
+        own.recount();
+        files.put(entry.getToken(), own);
+      }
+    }
+    pending().forEach(entry -> directories.recover(entry.getDirectory()));
+  }
+
+  public static boolean isPending(Publication entry) {
+    return entry.getEndCase() == Publication.EndCase.END_NOT_SET;
+  }
+
+  public OrphanedSaveFiles unknown() {
+    return unknown;
+  }
+
+  public PageHashTableCache tables() {
+    return new PageHashTableCache(cache);
+  }
+
+  public DurableSetFetcher durableSets() {
+    return durableSets;
+  }
+
+  /** The oldest first. */
+  public List<Publication> pending() {
+    return unordered().sorted(Comparator.comparingLong(Publication::getNumber)).toList();
+  }
+
+  public Optional<Publication> pending(String id) {
+    return unordered().filter(entry -> entry.getSet().getId().equals(id)).findAny();
+  }
+
+  private Stream<Publication> unordered() {
+    return files.keySet().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && isPending(entry));
+  }
+
+  /** Counts the snapshots that have ended since the start. */
+  public long ends() {
+    return ends.get();
+  }
+
+  public Optional<Publication> find(String token) {
+    return Optional.ofNullable(entries.get(token));
+  }
+
+  public Optional<Publication> latest(Predicate<Publication> wanted) {
+    return order.descendingMap().values().stream()
+        .map(entries::get)
+        .filter(entry -> entry != null && wanted.test(entry))
+        .findFirst();
+  }
+
+  public Collection<Publication> all() {
+    return entries.values();
+  }
+
+  public Optional<Publication> latest(String id) {
+    return latest(entry -> entry.getSet().getId().equals(id));
+  }
+
+  /** The entry that an earlier call with this idempotency key has made. */
+  public Optional<Publication> withKey(String callerKey, Instant now) {
+    return callerKey.isEmpty()
+        ? Optional.empty()
+        : latest(entry -> entry.getCallerKey().equals(callerKey) && answersReplays(entry, now))
+            .or(
+                () ->
+                    Optional.ofNullable(trimmed.get(callerKey))
+                        .filter(entry -> answersReplays(entry, now)));
+  }
+
+  private static boolean answersReplays(Publication entry, Instant now) {
+    return !entry.getCallerKey().isEmpty()
+        && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
+  }
+
+  /** Empty once the snapshot has ended. */
+  public Optional<PendingSaveFiles> files(Publication entry) {
+    return Optional.ofNullable(files.get(entry.getToken()));
+  }
+
+  /** Adds the ids and checksums that a set has received by becoming durable. */
+  public KnownSet current(KnownSet set) {
+    return find(set.getPublication())
+        .filter(Publication::hasContent)
+        .map(Publication::getContent)
+        .orElse(set);
+  }
+
+  /** The pending snapshots of a VM, the oldest first. */
+  public List<Publication> pendingOf(String vm) {
+    return unordered()
+        .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
+        .sorted(Comparator.comparingLong(Publication::getNumber))
+        .toList();
+  }
+
+  public static boolean comesFrom(PublicationOrBuilder later, Publication earlier) {
+    return later.getContent().getMarksList().contains(earlier.getToken());
+  }
+
+  /** The files of pending and durable sets alike. */
+  public SavedFileLocator saved() {
+    return new SavedFileLocator(this, durableSets);
+  }
+
+  /** The names in the cache that the next diffs of this host's VMs may apply to. */
+  public Set<String> parentsInUse() {
+    Set<String> names = new HashSet<>();
+    for (DirectoryRecord record : directories.inUse()) {
+      for (SetFile file : current(record.getLast()).getVariant().getFilesList()) {
+        if (file.getSecret()) {
+          names.addAll(SetFiles.derivedNames(file));
+          names.addAll(Manifests.checksums(file));
+        }
+      }
+    }
+    return names;
+  }
+
+  /**
+   * Makes the directory for a new snapshot. The caller releases it unless {@link #accept} succeeds.
+   */
+  public PendingSaveFiles begin(String token, String id) throws IOException {
+    requireCapacityFor(id);
+    return new PendingSaveFiles(
+        disk.begin(token), cache.reservations(), Publication.getDefaultInstance());
+  }
+
+  /** Throws if the id is taken, or too many saves are pending. */
+  public void requireCapacityFor(String id) {
+    if (pending(id).isPresent()) {
+      throw ApiErrors.alreadyExists("id: snapshot " + ApiErrors.quoted(id) + " is being uploaded");
+    }
+    if (files.size() >= MAX_PENDING
+        || (files.size() >= MAX_PENDING_ANCESTORS
+            && unordered().mapToLong(Publication::getSerializedSize).sum() > MAX_PENDING_BYTES)) {
+      throw ErrorReason.HOST_FULL.error(
+          files.size() + " snapshots wait for their upload on this host; try again later");
+    }
+  }
+
+  /** How many of a set and its ancestors are pending. */
+  public long countPending(KnownSet set) {
+    return set.getMarksList().stream().filter(files::containsKey).count();
+  }
+
+  /** Throws if too many snapshots that a new one would come from are pending. */
+  public void requireCapacityAfter(KnownSet parent) {
+    if (countPending(parent) >= MAX_PENDING_ANCESTORS) {
+      throw ErrorReason.HOST_FULL.error(
+          MAX_PENDING_ANCESTORS
+              + " snapshots of this VM wait for their upload on this host; try again later");
+    }
+  }
+
+  /** When this returns, the snapshot survives a power cut. */
+  public Publication accept(Publication draft, PendingSaveFiles own) throws IOException {
+    own.flush();
+    failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
+    UnaryResponses.checkAwaited();
+    Publication entry;
+    synchronized (this) {
+      requireCapacityFor(draft.getSet().getId());
+      entry = own.describeIn(draft.toBuilder()).setNumber(++lastNumber).build();
+      disk.add(entry);
+      entries.put(entry.getToken(), entry);
+      files.put(entry.getToken(), own);
+      order.put(entry.getNumber(), entry.getToken());
+    }
+    failPoints.hit(FailPoint.PUBLISH_AFTER_JOURNAL);
+    directories.put(entry.getDirectory());
+    return entry;
+  }
+
+  /** Records the packs that were written, so that all attempts send the same request. */
+  public void setPlan(Publication entry, Variant plan) throws IOException {
+    update(entry, next -> next.setPlan(plan));
+  }
+
+  /** Call it before replacing the packs. */
+  public void clearPlan(Publication entry) throws IOException {
+    if (find(entry.getToken()).filter(Publication::hasPlan).isPresent()) {
+      update(entry, Publication.Builder::clearPlan);
+    }
+  }
+
+  /** The store lacks this member, so the next plan must not build on it. */
+  public void markMemberLost(Publication entry, String assetId) throws IOException {
+    update(entry, next -> next.addLostIds(assetId));
+  }
+
+  /** The save can never become its VM's newest. */
+  public void markLost(Publication entry, String why) throws IOException {
+    update(entry, next -> next.setConflict(true).setLost(why));
+  }
+
+  public void markDamaged(Publication entry) throws IOException {
+    update(entry, next -> next.setDamaged(true));
+  }
+
+  /** Returns false if the save is not pending any more. */
+  public boolean markLeaseReleased(Publication entry) throws IOException {
+    return update(entry, next -> next.setLeaseReleased(true));
+  }
+
+  /**
+   * Ends an uploaded save, and deletes its files.
+   *
+   * @param beforeWrite sees the final entry, while nobody else can change it
+   */
+  public void markDurable(
+      Publication entry, Asset set, KnownSet stored, Consumer<PublicationOrBuilder> beforeWrite)
+      throws IOException {
+    end(entry, ended -> beforeWrite.accept(ended.setDurable(set).setContent(stored)));
+  }
+
+  public void discard(Publication entry, Consumer<PublicationOrBuilder> beforeWrite)
+      throws IOException {
+    end(entry, ended -> beforeWrite.accept(ended.setDiscarded(true)));
+  }
+
+  /** Changes an entry. Returns false if it is not pending any more. */
+  @CanIgnoreReturnValue
+  synchronized boolean update(Publication entry, Consumer<Publication.Builder> change)
+      throws IOException {
+    Optional<Publication.Builder> now =
+        find(entry.getToken()).filter(SaveJournal::isPending).map(Publication::toBuilder);
+    if (now.isPresent()) {
+      files(entry).ifPresent(own -> own.describeIn(now.get()));
+      change.accept(now.get());
+      Publication changed = now.get().build();
+      disk.replace(changed);
+      entries.put(changed.getToken(), changed);
+    }
+    return now.isPresent();
+  }
+
+  /** Makes an entry durable or discarded, and deletes its files. */
+  void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
+    directories.flush(entry.getDirectory());
+    update(
+        entry,
+        end.andThen(
+            ended ->
+                ended
+                    .clearParent()
+                    .clearDiffs()
+                    .clearDirectory()
+                    .clearPlan()
+                    .clearChecksums()
+                    .clearLinked()));
+    failPoints.hit(FailPoint.PUBLISH_AFTER_END);
+    Optional.ofNullable(files.remove(entry.getToken())).ifPresent(PendingSaveFiles::release);
+    ends.incrementAndGet();
+  }
+
+  /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
+  public synchronized void trim(Instant now) {
+    for (Publication entry : List.copyOf(trimmed.values())) {
+      if (!answersReplays(entry, now)) {
+        trimmed.remove(entry.getCallerKey());
+        disk.forget(entry.getToken());
+      }
+    }
+    Set<String> needed = new HashSet<>(files.keySet());
+    pending().forEach(entry -> needed.add(entry.getParent().getPublication()));
+    directories
+        .includingAbsent()
+        .forEach(
+            record ->
+                needed.addAll(
+                    List.of(
+                        record.getPrepared().getPublication(), record.getLast().getPublication())));
+    int newer = 0;
+    for (String token : order.descendingMap().values()) {
+      Publication entry = Objects.requireNonNull(entries.get(token));
+      int age = needed.contains(token) ? 0 : newer;
+      newer += isPending(entry) ? 0 : 1;
+      if (age > MAX_ENDED) {
+        if (answersReplays(entry, now)) {
+          trimmed.put(
+              entry.getCallerKey(), entry.toBuilder().clearContent().clearHeaders().build());
+        } else {
+          disk.forget(token);
+        }
+        order.remove(entry.getNumber());
+        entries.remove(token);
+      } else if (age > MAX_PENDING_ANCESTORS && entry.hasContent()) {
+        entries.put(entry.getToken(), entry.toBuilder().clearContent().build());
+      }
+    }
+  }
+}

@@ -1,0 +1,86 @@
+package dev.assetmanagerd.agent.save.journal;
+
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * Finds a set's file, in a pending save or else in the cache or the cluster. Thread-safe; blocks.
+ */
+public record SavedFileLocator(SaveJournal journal, DurableSetFetcher durableSets) {
+  /** What the plain bytes of a set's file must match, if that is known. */
+  public Optional<Checksum> checksum(KnownSet set, String name) {
+    return pendingFile(set, name)
+        .flatMap(file -> file.files().checksum(name, file.isInherited() ? Form.LINK : Form.PLAIN))
+        .or(
+            () ->
+                JournalMessages.file(journal.current(set), name)
+                    .flatMap(file -> durableSets.checksum(journal.current(set), file)));
+  }
+
+  /** Empty unless the set is a pending save. */
+  public Optional<PendingSaveFile> pendingFile(KnownSet set, String name) {
+    return journal
+        .find(set.getPublication())
+        .filter(SaveJournal::isPending)
+        .flatMap(
+            entry ->
+                journal.files(entry).map(own -> new PendingSaveFile(journal, entry, own, name)));
+  }
+
+  /**
+   * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
+   * that the store has, too.
+   *
+   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
+   *     bytes
+   */
+  public Optional<DiffParentFile> asParent(KnownSet set, String name, boolean checked)
+      throws IOException {
+    PendingSaveFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return durableSets.asParent(
+          journal.current(set), JournalMessages.file(journal.current(set), name).orElseThrow());
+    }
+    try {
+      return file.asParent(checked);
+    } finally {
+      file.files().release();
+    }
+  }
+
+  /** Returns the plain bytes of a set's file, from wherever they are. */
+  public LocalBlob hold(KnownSet set, String name) throws IOException {
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent() ? pending.get() : durableSets.hold(journal.current(set), name);
+  }
+
+  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
+  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
+    // Otherwise each save of a damaged chain would read all earlier ones again.
+    var loss = pendingFile(set, name).map(file -> file.files().losses.get(name));
+    if (loss.isPresent()) {
+      throw loss.get();
+    }
+    Optional<LocalBlob> pending = holdPending(set, name);
+    return pending.isPresent()
+        ? pending.get()
+        : durableSets.holdVerified(journal.current(set), name);
+  }
+
+  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
+    PendingSaveFile file = pendingFile(set, name).orElse(null);
+    if (file == null || !file.files().retain()) {
+      return Optional.empty();
+    }
+    try {
+      return Optional.of(file.hold());
+    } finally {
+      file.files().release();
+    }
+  }
+}

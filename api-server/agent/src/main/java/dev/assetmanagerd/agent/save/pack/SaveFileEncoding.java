@@ -1,0 +1,38 @@
+package dev.assetmanagerd.agent.save.pack;
+
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.packing.PackSizeThresholds;
+
+/** How a new file of a save is stored in the cluster. */
+public enum SaveFileEncoding {
+  PLAIN,
+  /** One pack, with all changes since its base. */
+  PACK,
+  /** A layer, with the changes since the parent. */
+  LAYERS;
+
+  public static boolean isPacked(PublicationOrBuilder entry) {
+    return entry.getRequest().getPacked() || entry.getRequest().hasVm();
+  }
+
+  /**
+   * The entry does not store the choice, because the cluster may be upgraded or restored while the
+   * save is pending.
+   *
+   * @param acceptsLayers whether the cluster's format level allows layers
+   */
+  static SaveFileEncoding of(PublicationOrBuilder entry, String name, boolean acceptsLayers) {
+    if (!isPacked(entry)) {
+      return PLAIN;
+    }
+    // Callers of PublishSnapshot may read the members themselves, and expect one pack on one base.
+    return entry.hasSave()
+            && acceptsLayers
+            && JournalMessages.file(entry.getContent(), name)
+                .filter(file -> PackSizeThresholds.deservesLayers(file.getSizeBytes()))
+                .isPresent()
+        ? LAYERS
+        : PACK;
+  }
+}

@@ -1,0 +1,121 @@
+package dev.assetmanagerd.agent.save.pack;
+
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
+import dev.assetmanagerd.agent.save.journal.DurableSetFetcher;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
+import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.packing.BadPackException;
+import dev.assetmanagerd.packing.LayeredFile;
+import dev.assetmanagerd.packing.Packs;
+import dev.assetmanagerd.set.v1.Pack;
+import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.FileVersion;
+import dev.assetmanagerd.storage.file.SparseCrc;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Packs one file of a pending save on at most one base. All that goes into it is checked after it
+ * was read, so that damage between the check and the use cannot go unnoticed. For one thread.
+ */
+public record SingleBasePacker(PendingSaveFile file) {
+  private static final Logger log = LoggerFactory.getLogger(SingleBasePacker.class);
+
+  /**
+   * Writes the pack, in place of an earlier one.
+   *
+   * @param base names a member of the parent that the pack may build on
+   */
+  public Pack write(Optional<Pack> base) throws IOException {
+    AtomicReference<Pack> pack = new AtomicReference<>();
+    file.read(
+        bytes -> {
+          Packs.Written written = write(bytes, base);
+          pack.set(written.file().getPack());
+          return written.sourceCrc();
+        });
+    Pack last = Objects.requireNonNull(pack.get());
+    return last.getBaseChecksum().isEmpty()
+        ? last
+        : last.toBuilder().setBaseId(base.orElseThrow().getBaseId()).build();
+  }
+
+  private Packs.Written write(LayeredFile source, Optional<Pack> base) throws IOException {
+    try {
+      // The cache quarantines a damaged base, so the second round fetches it.
+      for (int round = 0; base.isPresent() && round < 2; round++) {
+        Optional<Packs.Written> pack = writeOnBase(source, base.get());
+        if (pack.isPresent()) {
+          return pack.get();
+        }
+      }
+    } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
+      log.warn(
+          "{} of snapshot {} is packed without its base: {}",
+          file.name(),
+          file.entry().getSet().getId(),
+          e.getMessage());
+    }
+    return writeFile(source, Optional.empty());
+  }
+
+  /** Returns nothing if this host's copy of the base was damaged. */
+  private Optional<Packs.Written> writeOnBase(LayeredFile source, Pack base) throws IOException {
+    DurableSetFetcher sets = file.journal().durableSets();
+    Asset member =
+        JournalMessages.member(
+            file.journal().current(file.entry().getParent()), base.getBaseChecksum());
+    try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
+      FileVersion before = FileVersion.of(bytes.path());
+      Packs.Written pack =
+          writeFile(
+              source,
+              Optional.of(
+                  new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())));
+      if (pack.file().getPack().getBaseChecksum().isEmpty()) {
+        return Optional.of(pack);
+      }
+      return sets.verify(member) && before.equals(FileVersion.of(bytes.path()))
+          ? Optional.of(pack)
+          : Optional.empty();
+    } catch (IOException e) {
+      if (sets.verify(member)) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private Packs.Written writeFile(LayeredFile source, Optional<Packs.Base> base)
+      throws IOException {
+    Path packing = file.path(Form.PACKING);
+    Files.deleteIfExists(file.path(Form.PACK)); // the cache may have a link to it
+    // Most packs are far smaller than their limit, so a try without the space is worth it.
+    boolean reserved =
+        packing.toFile().length() > 0
+            || file.files()
+                .tryReserve(file.name(), Form.PACKING, Packs.maxBytes(source.dataBytes()));
+    try {
+      SparseCrc crc = new SparseCrc();
+      Packs.Written pack = Packs.write(source, base, packing, crc);
+      file.files().expect(file.name(), Form.PACK, crc.finish());
+      DurableFiles.syncFile(packing);
+      DurableFiles.move(packing, file.path(Form.PACK));
+      return pack;
+    } finally {
+      if (!reserved) {
+        DurableFiles.discard(packing);
+      }
+    }
+  }
+}

@@ -1,0 +1,27 @@
+package dev.assetmanagerd.agent.save.validate;
+
+import dev.assetmanagerd.agent.save.inventory.SaveRequest;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.set.v1.Doubt;
+import java.util.List;
+
+/**
+ * A valid save, before any byte is copied.
+ *
+ * @param members the stored assets that have the inherited files
+ * @param doubts why the save may not resume
+ * @param warnings for the caller; they include the doubts
+ * @param nextRecord the directory's record once the save is accepted, except for the save itself
+ */
+public record SavePlan(
+    SaveRequest request,
+    KnownSet parent,
+    KnownSet origin,
+    List<PlannedSaveFile> files,
+    List<Asset> members,
+    List<Doubt> doubts,
+    List<Warning> warnings,
+    DirectoryRecord nextRecord) {}

@@ -1,5 +1,0 @@
-/** Copies the changes of a paused VM into the agent's cache. */
-@NullMarked
-package dev.assetmanagerd.agent.snapshot.capture;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,155 @@
+package dev.assetmanagerd.agent.vm;
+
+import com.google.common.collect.EvictingQueue;
+import com.google.common.collect.Queues;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
+import dev.assetmanagerd.agent.save.inventory.DiffRangeCodec;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.model.OwnershipTokens;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores this host's claims, one file per VM. Thread-safe, but a caller that changes a claim must
+ * hold the VM's lock.
+ */
+final class ClaimStore {
+  private static final Logger log = LoggerFactory.getLogger(ClaimStore.class);
+
+  private static final int MAX_ENDED = 4096;
+
+  private record Ended(String name, long id) {}
+
+  private final Path root;
+  private final DiskSpaceReserve disk;
+  private final SaveJournal journal;
+  private final Map<String, Claim> byName = new ConcurrentHashMap<>();
+  private final Queue<Ended> endedWithoutSave =
+      Queues.synchronizedQueue(EvictingQueue.create(MAX_ENDED));
+
+  ClaimStore(Path root, DiskSpaceReserve disk, SaveJournal journal) throws IOException {
+    this.root = root;
+    this.disk = disk;
+    this.journal = journal;
+    for (Path file : ChecksummedFiles.list(root)) {
+      if (!file.toString().endsWith(".tmp")) {
+        try {
+          Claim claim =
+              DiffRangeCodec.convert(
+                  Claim.parseFrom(ChecksummedFiles.read(file)), DiffRangeCodec::forMemory);
+          byName.put(claim.getName(), claim);
+        } catch (IOException e) {
+          log.error(
+              "{}; this host has lost its claim, so that VM needs a forced release",
+              e.getMessage());
+        }
+      }
+    }
+    byName.keySet().forEach(this::flush);
+  }
+
+  /** The claims as they are on disk. */
+  Collection<Claim> all() {
+    return byName.values();
+  }
+
+  /**
+   * Returns a claim, updated with the saves that the journal has accepted under it. That lets a
+   * single write to the journal accept both a save and its release.
+   */
+  Optional<Claim> find(String name) {
+    Claim stored = byName.get(name);
+    if (stored == null) {
+      return Optional.empty();
+    }
+    Claim.Builder claim = stored.toBuilder();
+    Predicate<Publication> own = entry -> entry.getSet().getClaim() == stored.getId();
+    journal
+        .latest(own)
+        .filter(entry -> entry.getSet().getSaveNumber() > stored.getSaveNumber())
+        .ifPresent(
+            entry -> {
+              claim.setSaveNumber(entry.getSet().getSaveNumber()).setLastSave(entry.getToken());
+              if (entry.hasDirectory()) {
+                claim.setDirectory(entry.getDirectory());
+              }
+              if (entry.getSave().getRelease()) {
+                claim.setState(Claim.State.STATE_RELEASING);
+              }
+            });
+    if (journal.find(claim.getLastSave()).filter(Publication::getDiscarded).isPresent()) {
+      // The discarded save may have reached the cluster, so the head is unknown.
+      claim.setLastSave(
+          journal
+              .latest(own.and(entry -> !entry.getDiscarded()))
+              .filter(SaveJournal::isPending)
+              .map(Publication::getToken)
+              .orElse(""));
+    }
+    return Optional.of(claim.build());
+  }
+
+  /** Copies what the journal knows into the claim's file, because the journal forgets old saves. */
+  void flush(String name) {
+    Optional<Claim> changed = find(name).filter(claim -> !claim.equals(byName.get(name)));
+    try {
+      if (changed.isPresent()) {
+        put(changed.get());
+      }
+    } catch (IOException e) {
+      log.warn("only the journal has the last save of the VM {}: {}", name, e.toString());
+    }
+  }
+
+  /** When this returns, the claim survives a power cut. */
+  @CanIgnoreReturnValue
+  Claim put(Claim claim) throws IOException {
+    if (claim.getDisputed() || VmOwnership.isReleased(claim)) {
+      disk.writeEvenIfFull(fileOf(claim), DiffRangeCodec.convert(claim, DiffRangeCodec::forDisk));
+    } else {
+      disk.write(fileOf(claim), DiffRangeCodec.convert(claim, DiffRangeCodec::forDisk));
+    }
+    byName.put(claim.getName(), claim);
+    return claim;
+  }
+
+  /** Forgets a claim that has ended, unless another has taken its place. */
+  void remove(Claim ended) throws IOException {
+    if (byName.getOrDefault(ended.getName(), Claim.getDefaultInstance()).getId() == ended.getId()) {
+      if (find(ended.getName())
+          .filter(
+              claim -> claim.getState() != Claim.State.STATE_ASKED && claim.getSaveNumber() == 0)
+          .isPresent()) {
+        endedWithoutSave.add(new Ended(ended.getName(), ended.getId()));
+      }
+      byName.remove(ended.getName());
+      Files.deleteIfExists(fileOf(ended));
+      DurableFiles.syncDirectory(root);
+    }
+  }
+
+  /** Whether the claim of a token is known to have made no save. A restart forgets this. */
+  boolean hasEndedWithoutSave(String name, String token) {
+    return List.copyOf(endedWithoutSave).stream()
+        .anyMatch(
+            ended -> ended.name().equals(name) && OwnershipTokens.permits(token, ended.id(), 0));
+  }
+
+  private Path fileOf(Claim claim) {
+    return root.resolve(claim.getName() + ".claim");
+  }
+}

@@ -1,0 +1,329 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
+import dev.assetmanagerd.agent.save.inventory.VmDirectories;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.v1.AnsweredCall;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.CallHeaders;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.manifest.VmRequestChecks;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
+import dev.assetmanagerd.settings.AgentSettings;
+import dev.assetmanagerd.storage.place.FilePlacer;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.vm.v1.AcceptedSave;
+import dev.assetmanagerd.vm.v1.AwaitVmRequest;
+import dev.assetmanagerd.vm.v1.CreateVmRequest;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import dev.assetmanagerd.vm.v1.Vm;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.security.SecureRandom;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** Answers the calls of VmService that concern this host. Thread-safe; blocks. */
+public final class HostVmCalls {
+  private static final Duration EXPIRY_INTERVAL = Duration.ofMinutes(1);
+
+  /** Keeps a report below the size that nodes accept. */
+  private static final int MAX_REPORTED_CLAIMS = 5000;
+
+  /** What the service takes from its process. See {@link VmReportSchedule} for the executors. */
+  public record Environment(
+      Clock clock, String bootId, ScheduledExecutorService background, Executor awaited) {}
+
+  private final VmFilePlacement.Shared host;
+  private final AcceptedSaveCalls snapshots;
+  private final VmOwnership ownership;
+
+  private final VmReportSchedule schedule;
+  private final SaveAndReleaseWaiter waits;
+  private final VmRunLifecycle runs;
+  private final PrepareVmHandler prepares;
+  private final SaveVmHandler saves;
+
+  public HostVmCalls(
+      AgentSettings settings,
+      AssetPreparer preparation,
+      PendingSaveAssetResolver assets,
+      AcceptedSaveCalls snapshots,
+      FilePlacer placement,
+      Environment environment)
+      throws IOException {
+    SaveJournal journal = snapshots.journal();
+    DiskSpaceReserve disk = new DiskSpaceReserve(settings.directory().resolve("claims.reserve"));
+    ClaimStore claims = new ClaimStore(settings.directory().resolve("claims"), disk, journal);
+    this.host =
+        new VmFilePlacement.Shared(
+            preparation, assets, new VmDirectories(assets.directories(), placement), claims);
+    this.snapshots = snapshots;
+
+    this.ownership =
+        new VmOwnership(
+            settings.hostId(),
+            claims,
+            journal,
+            new OwnerServiceClient(snapshots.cluster(), assets.cluster().offline()),
+            new SecureRandom());
+    VmStateReporter reports =
+        new VmStateReporter(
+            ownership, claims, journal, snapshots.uploads()::refusal, environment.clock());
+    this.schedule =
+        new VmReportSchedule(
+            reports,
+            () -> snapshots.cluster().nodes().outage().isEmpty(),
+            environment.background(),
+            environment.awaited());
+    this.waits =
+        new SaveAndReleaseWaiter(snapshots, ownership, claims, assets.directories(), reports);
+    this.runs =
+        new VmRunLifecycle(
+            ownership,
+            new IdempotentResponseStore(
+                settings.directory().resolve("calls"), disk, environment.clock()),
+            environment.bootId());
+    this.prepares = new PrepareVmHandler(host, runs, waits, schedule);
+    this.saves = new SaveVmHandler(host, snapshots, ownership, waits, schedule);
+    claims.all().stream()
+        .filter(VmOwnership::isHeld)
+        .forEach(claim -> host.directories().recover(claim.getDirectory()));
+  }
+
+  /** Starts the uploads and the reports. */
+  public void start() {
+    snapshots.uploads().start(ownership::requireKnown);
+    schedule.start();
+    Threads.repeat(
+        schedule.background(), EXPIRY_INTERVAL, EXPIRY_INTERVAL, runs.calls()::forgetExpired);
+  }
+
+  /** The claims for the agent's periodic report, by VM name. */
+  public Map<String, HostState> claims() {
+    return ownership.activeClaims(MAX_REPORTED_CLAIMS);
+  }
+
+  /** The uid of the VM for which a claim was granted, while this host has that claim. */
+  public Optional<String> uidOf(long claim) {
+    return host.claims().all().stream()
+        .filter(one -> one.getId() == claim)
+        .map(one -> one.getGrant().getUid())
+        .filter(uid -> !uid.isEmpty())
+        .findAny();
+  }
+
+  /** Answers a node that is about to fork a VM. It does not wait for a save that is in progress. */
+  public AcceptedSave acceptedSave(String name) {
+    AcceptedSave.Builder answer = AcceptedSave.newBuilder();
+    host.claims()
+        .find(name)
+        .flatMap(ownership::pendingSave)
+        .ifPresent(
+            save ->
+                answer
+                    .setSaveId(save.getSet().getId())
+                    .setSaveNumber(save.getSet().getSaveNumber()));
+    return answer.build();
+  }
+
+  /** Checks in the background the claims that a node has doubted. */
+  public void confirmClaims(List<String> names) {
+    names.forEach(schedule::checkSoon);
+  }
+
+  /** The instances of the directories that own a VM. */
+  public Set<String> ownerDirectories() {
+    return host.claims().all().stream()
+        .map(claim -> claim.getDirectory().getInstance())
+        .collect(Collectors.toSet());
+  }
+
+  public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
+    PublishSnapshotResponse response = snapshots.publisher().publish(request, received);
+    if (request.hasVm()) {
+      schedule.sendNow(request.getVm().getName());
+    }
+    return response;
+  }
+
+  public PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
+    return prepares.prepare(request, received);
+  }
+
+  public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
+    return saves.save(request, received);
+  }
+
+  public VmResponse await(AwaitVmRequest request) throws IOException {
+    return waits.await(request);
+  }
+
+  public VmResponse release(ReleaseVmRequest request, Metadata received) throws IOException {
+    String name = FieldChecks.id("name", request.getName());
+    String token = VmRequestChecks.ownershipToken(request.getOwnershipToken());
+    var method = VmServiceGrpc.getReleaseVmMethod();
+    if (request.getForce()) {
+      return forward(
+          method,
+          name,
+          request,
+          received,
+          claim -> VmRunLifecycle.mismatch(claim, request.getDirectory(), token).isEmpty());
+    }
+    CallScope scope = CallScope.current();
+    Optional<VmResponse> released = runs.release(scope, request, this::unsavedChanges);
+    if (released.isEmpty()) {
+      VmResponse response = forward(method, name, request, received, claim -> false);
+      runs.rememberRelease(scope, request, "", response);
+      return response;
+    }
+    VmResponse.Builder response = released.get().toBuilder();
+    schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
+    if (host.claims().find(name).filter(claim -> !VmOwnership.isHeld(claim)).isEmpty()) {
+      response.getVmBuilder().setState("free");
+    }
+    return response.build();
+  }
+
+  private List<Warning> unsavedChanges(Claim claim) throws IOException {
+    Optional<DirectoryRecord> owner = host.directories().current(claim.getDirectory());
+    List<String> files = owner.isPresent() ? host.directories().unsaved(owner.get()) : List.of();
+    return files.stream()
+        .map(
+            file ->
+                WarningReason.CHANGES_DISCARDED.of(
+                    "the changes to "
+                        + ApiErrors.quoted(file)
+                        + " since the last save are discarded",
+                    Map.of("file", file)))
+        .toList();
+  }
+
+  public VmResponse create(CreateVmRequest request, Metadata received) throws IOException {
+    VmOptions options = VmRequestChecks.options(request);
+    String name = request.getName();
+    if (request.getDirectory().isEmpty()) {
+      Optional<String> other = FieldChecks.vmOf(request.getFrom());
+      if (other.isPresent()) {
+        waits.awaitSaved(other.get());
+      }
+      return forward(VmServiceGrpc.getCreateVmMethod(), name, request, received, claim -> false);
+    }
+    waits.awaitPublished(name);
+    try {
+      host.preparation().open(CallScope.current(), request.getDirectory()).close();
+      DirectoryRecord record =
+          host.directories()
+              .find(request.getDirectory())
+              .filter(DirectoryRecord::hasPrepared)
+              .orElseThrow(
+                  () ->
+                      ErrorReason.DIRECTORY_UNUSABLE.error(
+                          "directory: this agent has prepared no set there; publish its files with \"set publish\", and create the VM from that snapshot"));
+      for (Claim other : host.claims().all()) {
+        if (other.getDirectory().getInstance().equals(record.getInstance())) {
+          ownership.confirm(other.getName());
+        }
+      }
+      VmFilePlacement.requireNoOtherVm(host.claims(), "directory", record, name);
+      host.directories().flush(record);
+      return runs.start(
+              CallScope.current(),
+              name,
+              request,
+              () -> {
+                Vm vm = ownership.adopt(name, record, options);
+                return AnsweredCall.newBuilder()
+                    .setOwnershipToken(vm.getOwnershipToken())
+                    .setVm(VmResponse.newBuilder().setVm(vm))
+                    .build();
+              })
+          .getVm();
+    } catch (PlacementException e) {
+      throw VmDirectory.refused("directory", e);
+    } catch (NoSuchFileException e) {
+      throw ErrorReason.FILE_NOT_FOUND.error(
+          "directory: " + e.getFile() + " does not exist",
+          Map.of("file", String.valueOf(e.getFile())));
+    } finally {
+      schedule.sendNow(name);
+    }
+  }
+
+  public VmResponse delete(DeleteVmRequest request, Metadata received) throws IOException {
+    String name = FieldChecks.id("name", request.getName());
+    VmResponse response =
+        forward(VmServiceGrpc.getDeleteVmMethod(), name, request, received, claim -> true);
+    if (request.getErase() || !response.getVm().getState().equals("deleted")) {
+      return response;
+    }
+    // The cluster names only the pending saves that this host has already reported.
+    String named = String.join(" ", response.getWarningsList());
+    return Warnings.add(
+            response.toBuilder(),
+            snapshots.journal().pendingOf(name).stream()
+                .filter(save -> !named.contains(save.getSet().getId()))
+                .filter(ownership::isOfDeletedVm) // a replay may find those of a successor
+                .map(SaveAndReleaseWaiter::leftBehind)
+                .toList())
+        .build();
+  }
+
+  /**
+   * Passes on a call that may end this host's claim.
+   *
+   * @param ends whether the caller means to end a claim, even one that the cluster does not know
+   */
+  private <Q> VmResponse forward(
+      MethodDescriptor<Q, VmResponse> method,
+      String name,
+      Q request,
+      Metadata received,
+      Predicate<Claim> ends)
+      throws IOException {
+    Optional<Claim> ended = host.claims().find(name).filter(VmOwnership::isActive).filter(ends);
+    var reply =
+        ClusterClient.await(
+            snapshots.cluster().call(method, request, ClusterClient.passedOn(method, received)));
+    if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
+      CallScope.current().replayed();
+    } else if (ended.isPresent()) {
+      ownership.abandon(ended.get());
+    }
+    ownership.confirm(name);
+    return reply.message();
+  }
+}

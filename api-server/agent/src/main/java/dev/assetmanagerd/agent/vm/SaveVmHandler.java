@@ -1,0 +1,163 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.manifest.VmRequestChecks;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.model.OwnershipTokens;
+import dev.assetmanagerd.model.VmLocationText;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.vm.v1.SaveVmRequest;
+import dev.assetmanagerd.vm.v1.SaveVmResponse;
+import dev.assetmanagerd.vm.v1.Vm;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Answers SaveVm: checks that the caller is the owner, and recognises repeated calls. Thread-safe;
+ * blocks.
+ */
+record SaveVmHandler(
+    VmFilePlacement.Shared host,
+    AcceptedSaveCalls snapshots,
+    VmOwnership ownership,
+    SaveAndReleaseWaiter waits,
+    VmReportSchedule schedule) {
+  SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
+    String name = FieldChecks.id("name", request.getName());
+    List<Warning> warnings = new ArrayList<>();
+    Publication entry = ownership.with(name, found -> accept(request, found, received, warnings));
+    var unused = snapshots.uploads().outcome(entry).thenRun(() -> schedule.sendSoon(name));
+    SaveVmResponse.Builder response =
+        SaveVmResponse.newBuilder()
+            .setSaveId(entry.getToken())
+            .setOwnershipToken(OwnershipTokens.ofRun(entry.getSet().getClaim(), entry.getRun()));
+    Warnings.add(response, Warnings.of(entry.getResponse()));
+    Warnings.add(response, warnings);
+    if (request.getRelease()) {
+      schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
+    } else {
+      schedule.sendSoon(name);
+    }
+    return response.build();
+  }
+
+  private Publication accept(
+      SaveVmRequest request, Optional<Claim> found, Metadata received, List<Warning> warnings)
+      throws IOException {
+    Claim claim;
+    try {
+      claim = requireOwner(request, found);
+    } catch (StatusRuntimeException e) {
+      Map<String, String> advice =
+          host.directories().recordRefused(request)
+              ? Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true")
+              : Map.of();
+      Optional<Publication> replay = snapshots.publisher().repeated(request);
+      if (replay.isPresent()) {
+        return replay.get();
+      }
+      Publication earlier =
+          finalSave(request, found)
+              .orElseThrow(
+                  () -> ErrorInfos.with(found.isEmpty() ? notOwner(request.getName()) : e, advice));
+      warnings.add(
+          WarningReason.ALREADY_SAVED.of(
+              "an earlier call has already made this save and released the VM"));
+      return earlier;
+    }
+    try {
+      return snapshots.publisher().save(request, claim, received);
+    } catch (StatusRuntimeException e) {
+      if (ErrorReason.of(e) == ErrorReason.CLAIM_REJECTED) {
+        schedule.checkSoon(claim.getName());
+        ownership.dispute(claim);
+      }
+      throw e;
+    } finally {
+      host.claims().flush(claim.getName());
+    }
+  }
+
+  /** Finds the save with which the same request has already ended its run. */
+  private Optional<Publication> finalSave(SaveVmRequest request, Optional<Claim> found)
+      throws IOException {
+    Optional<Publication> save =
+        snapshots
+            .journal()
+            .latest(entry -> request.getRelease() && entry.getSave().equals(request))
+            .filter(entry -> !entry.getDiscarded() && !entry.getConflict());
+    if (save.isEmpty() || hasRunSince(save.get())) {
+      return Optional.empty();
+    }
+    if (!request.getOwnershipToken().isEmpty()) {
+      return save;
+    }
+    // Without a token, the caller may mean a later run. A new idempotency key says that it does.
+    if (CallScope.current().idempotencyKey().isPresent()) {
+      return Optional.empty();
+    }
+    String id = save.get().getToken();
+    if (found.filter(VmOwnership::isActive).isPresent()) {
+      return save.filter(
+          any -> VmOwnership.isReleased(found.get()) && found.get().getLastSave().equals(id));
+    }
+    if (snapshots.cluster().nodes().outage().isPresent()) {
+      return Optional.empty();
+    }
+    Vm vm = waits.get(request.getName()).getVm();
+    boolean otherOwner =
+        vm.hasOwner()
+            && !OwnershipTokens.permits(vm.getOwnershipToken(), save.get().getSet().getClaim(), 0);
+    return save.filter(any -> !otherOwner && vm.getHead().getId().equals(id));
+  }
+
+  /** A success would then make the caller believe that newer data is saved. */
+  private boolean hasRunSince(Publication save) throws IOException {
+    for (DirectoryRecord record : host.assets().directories().all()) {
+      if (record.getLast().getPublication().equals(save.getToken())
+          && !record.getPrepared().getId().equals(save.getToken())
+          && host.directories().current(record).isPresent()
+          && !host.directories().unsaved(record).isEmpty()) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private Claim requireOwner(SaveVmRequest request, Optional<Claim> found) throws IOException {
+    String name = request.getName();
+    Claim claim =
+        found
+            .filter(VmOwnership::isHeld)
+            .orElseThrow(() -> OwnershipErrors.notOwner(name, "this host has released it"));
+    VmRunLifecycle.requireRun(
+        claim, request.getDirectory(), VmRequestChecks.ownershipToken(request.getOwnershipToken()));
+    ownership.requireOwn(claim);
+    return claim.getDisputed() ? ownership.verify(claim).orElseThrow(() -> notOwner(name)) : claim;
+  }
+
+  /** Asks the cluster who owns a VM for which this host has no claim. */
+  private StatusRuntimeException notOwner(String name) {
+    if (snapshots.cluster().nodes().outage().isPresent()) {
+      return OwnershipErrors.notOwner(name, "this host does not own it");
+    }
+    Vm vm = waits.get(name).getVm();
+    return OwnershipErrors.notOwner(
+        name,
+        vm.hasOwner() ? "its owner is " + VmLocationText.owner(vm.getOwner()) : "it has no owner",
+        vm.getOwner());
+  }
+}

@@ -1,0 +1,316 @@
+package dev.assetmanagerd.agent.vm;
+
+import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
+import dev.assetmanagerd.agent.save.inventory.VmDirectories;
+import dev.assetmanagerd.agent.v1.Claim;
+import dev.assetmanagerd.agent.v1.DirectoryRecord;
+import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.Disk;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.Warning;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.errors.VmErrors;
+import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
+import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.manifest.VmFileRole;
+import dev.assetmanagerd.model.ErrorInfos;
+import dev.assetmanagerd.model.WarningReason;
+import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.set.v1.SnapshotNote;
+import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.place.PlacementException;
+import dev.assetmanagerd.text.FileText;
+import dev.assetmanagerd.vm.v1.PrepareVmRequest;
+import dev.assetmanagerd.vm.v1.PrepareVmResponse;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Places the files of one PrepareVm, once this host has the claim. For one thread. */
+final class VmFilePlacement {
+  /** What all calls of an agent share. */
+  record Shared(
+      AssetPreparer preparation,
+      PendingSaveAssetResolver assets,
+      VmDirectories directories,
+      ClaimStore claims,
+      TimedOutPrepares unanswered) {
+    Shared(
+        AssetPreparer preparation,
+        PendingSaveAssetResolver assets,
+        VmDirectories directories,
+        ClaimStore claims) {
+      this(preparation, assets, directories, claims, new TimedOutPrepares(directories));
+    }
+  }
+
+  /** The value of a HOST_UNFIT that says that only the memory does not fit. */
+  static final String BOOTABLE = "bootable";
+
+  private final Shared host;
+  private final PrepareVmRequest request;
+  private final CallScope scope = CallScope.current();
+  private final PrepareAssetsRequest.Builder prepare;
+  private final PrepareVmResponse.Builder response = PrepareVmResponse.newBuilder();
+  private final List<Warning> warnings = new ArrayList<>();
+  private boolean newClaim;
+
+  /** Refuses a bad request before anything is claimed. */
+  VmFilePlacement(Shared host, PrepareVmRequest request) {
+    this.host = host;
+    this.request = request;
+    this.prepare =
+        PrepareAssetsRequest.newBuilder()
+            .addAssetIds("vm:" + FieldChecks.id("name", request.getName()))
+            .setTargetPath(request.getTargetPath())
+            .addAllDisks(request.getDisksList());
+    if (request.hasSettings()) {
+      prepare.setSettings(request.getSettings());
+    }
+    if (scope.wantsLeases()) {
+      throw ApiErrors.invalid(
+          "header Assetmanager-Session or Assetmanager-Lease-Ttl",
+          "leave it out; a VM keeps its files without a lease");
+    }
+    host.preparation().check(scope, prepare.build());
+  }
+
+  DirectoryRecord place(VmOwnership.Grant grant) throws IOException {
+    Claim claim = grant.claim();
+    String id = claim.getLastSave();
+    if (id.isEmpty()) {
+      throw VmOwnership.neverSaved(claim.getName());
+    }
+    newClaim = claim.getState() == Claim.State.STATE_ASKED;
+    boolean repeated = checkDirectory(claim);
+    // The id of an owner's save is its token. A pending loser may have the id of any other head.
+    AssetResolver source =
+        host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
+    prepare.setMonitor(
+        Stream.of(
+                request.getMonitor(),
+                repeated ? claim.getDirectory().getMonitor() : "",
+                claim.getOptions().getMonitor(),
+                claim.getDirectory().getMonitor())
+            .filter(text -> !text.isEmpty())
+            .findFirst()
+            .orElse(grant.vm().map(vm -> vm.getHead().getMonitor()).orElse("")));
+    TimedOutPrepares.Key key;
+    PrepareAssetsResponse placed;
+    try {
+      if (request.getDisksCount() > 0) {
+        chooseDisks(source.resolve(scope, List.of(id)).get(0));
+      }
+      new VmSettingsMerge(host.preparation(), source, request, prepare.getMonitor())
+          .settings(id, repeated)
+          .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
+      key = new TimedOutPrepares.Key(scope.callerName(), scope.prepare(), prepare.build(), id);
+      placed = placeFiles(key, source, repeated);
+    } catch (StatusRuntimeException e) {
+      throw ErrorReason.of(e) == ErrorReason.HOST_UNFIT && !repeated
+          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0))
+          : e;
+    }
+    DirectoryRecord record =
+        host.directories()
+            .find(request.getTargetPath())
+            .orElseThrow(
+                () ->
+                    ErrorReason.DIRECTORY_UNUSABLE.error(
+                        "target_path: another process removed the files while they were being prepared"));
+    host.directories().flush(record);
+    if (!UnaryResponses.isAwaited()) {
+      host.unanswered().remember(key, placed);
+      UnaryResponses.checkAwaited(); // a free VM stays free
+    }
+    if (repeated) {
+      // The first call may have added disks that this one does not mention.
+      for (String name :
+          host.directories().stamps(record.getPath(), record.getPlacedMap().keySet()).keySet()) {
+        response.putFilePaths(name, Path.of(request.getTargetPath(), name).toString());
+      }
+    }
+    KnownSet set = record.getPrepared();
+    response
+        .setSaveId(id)
+        .setAction(
+            VmFileRole.vmmFiles(set.getVariant(), set.getInfo().getNote()).isEmpty()
+                ? "boot"
+                : "resume")
+        .putAllFilePaths(placed.getFilePathsMap());
+    warnings.addAll(Warnings.of(placed));
+    Warnings.add(response, warnings);
+    return record;
+  }
+
+  private StatusRuntimeException withBootAdvice(
+      StatusRuntimeException unfit, AssetResolver.Found save) {
+    Variant variant = save.content().manifest().getVariants(0);
+    SnapshotNote note = save.snapshot().getNote();
+    Set<String> unmet =
+        host.preparation().host().withVmm(prepare.getMonitor()).differences(variant).keySet();
+    if (VmFileRole.vmmFiles(variant, note).isEmpty()
+        || !HostProperties.OF_MEMORY.containsAll(unmet)
+        || !Collections.disjoint(unmet, note.getUses().getImageRequiresList())) {
+      return unfit;
+    }
+    String text =
+        unfit.getStatus().getDescription()
+            + ". To boot the VM from its disks and keep this save as a checkpoint, set boot_if_unfit (--boot-if-unfit)";
+    return ErrorInfos.with(
+        unfit.getStatus().withDescription(text).asRuntimeException(unfit.getTrailers()),
+        Map.of(BOOTABLE, "true"));
+  }
+
+  private PrepareAssetsResponse placeFiles(
+      TimedOutPrepares.Key key, AssetResolver source, boolean repeated) throws IOException {
+    Optional<PrepareAssetsResponse> earlier = host.unanswered().take(key);
+    // The save may have been revoked since.
+    if (earlier.isPresent()
+        && source.resolve(scope, List.of(key.saveId())).get(0).refusal().isEmpty()) {
+      return earlier.get();
+    }
+    if (!repeated) {
+      host.directories().requireClearable(request.getTargetPath(), request.getName());
+    }
+    return host.preparation()
+        .prepare(
+            scope,
+            key.request(),
+            vm -> new AssetResolver.Newest(key.saveId(), source),
+            repeated ? Optional.empty() : Optional.of(this::clearTarget));
+  }
+
+  /**
+   * Runs only when the save has proved readable. Until then, the old files may be its last copy.
+   */
+  private void clearTarget() {
+    try {
+      host.directories().clear(request.getTargetPath(), request.getName());
+    } catch (PlacementException e) {
+      throw VmDirectory.refused("target_path", e);
+    } catch (IOException e) {
+      throw ApiErrors.unavailable(
+          "target_path: cannot remove the files left by the VM's previous run: "
+              + FileText.describe(e));
+    }
+  }
+
+  /** A prepare of another save must not replace the originals of one that was damaged. */
+  private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
+    String token = target.getLast().getPublication();
+    if (!token.equals(claim.getLastSave())
+        && host.assets()
+            .journal()
+            .find(token)
+            .filter(save -> save.getDamaged() && !save.hasDurable())
+            .isPresent()) {
+      throw ErrorReason.DIRECTORY_IN_USE.error(
+          "target_path: this directory has the only intact files of the damaged save %s. Use a new directory, or keep these files with \"vm create NAME --directory\""
+              .formatted(ApiErrors.quoted(target.getLast().getId())));
+    }
+  }
+
+  /**
+   * Returns whether the owner repeats its prepare. A VM moves only after a release, or when its
+   * directory is gone.
+   */
+  private boolean checkDirectory(Claim claim) throws IOException {
+    Optional<DirectoryRecord> target = host.directories().find(request.getTargetPath());
+    Optional<DirectoryRecord> owner =
+        VmOwnership.isHeld(claim)
+            ? host.directories().current(claim.getDirectory())
+            : Optional.empty();
+    if (owner.isEmpty()) {
+      target.ifPresent(
+          record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));
+      target.ifPresent(record -> requireNoLastCopy(record, claim));
+
+      if (VmOwnership.isHeld(claim)) {
+        warnings.add(
+            WarningReason.CHANGES_DISCARDED.of(
+                "the owner \""
+                    + claim.getDirectory().getPath()
+                    + "\" is gone or empty; what the VM wrote there after its last save is discarded"));
+      }
+    } else if (!owner.equals(target)
+        || !owner.get().getPrepared().getId().equals(claim.getLastSave())) {
+      throw ErrorReason.VM_OWNED.error(
+          "name: the VM %s is not free: its owner is the directory %s on this host. Run \"vm save %3$s --release\" first, or \"vm release %3$s\" to discard what it has written since its last save"
+              .formatted(
+                  ApiErrors.quoted(claim.getName()),
+                  '"' + owner.get().getPath() + '"',
+                  claim.getName()),
+          VmErrors.values(OwnershipErrors.ownerOf(claim)));
+    }
+    return owner.isPresent();
+  }
+
+  static void requireNoOtherVm(
+      ClaimStore claims, String field, DirectoryRecord record, String name) {
+    for (Claim other : claims.all()) {
+      if (VmOwnership.isHeld(other)
+          && !other.getName().equals(name)
+          && other.getDirectory().getInstance().equals(record.getInstance())) {
+        throw ErrorReason.DIRECTORY_IN_USE.error(
+            field + ": is the owner of the VM " + ApiErrors.quoted(other.getName()),
+            Map.of("vm", other.getName()));
+      }
+    }
+  }
+
+  /** A caller may ask for the same disks at each start. Those that the VM has stay as they are. */
+  private void chooseDisks(AssetResolver.Found set) {
+    Variant variant = set.content().variant(host.preparation().host(), prepare.getMonitor());
+    boolean resumes = !VmFileRole.vmmFiles(variant, set.snapshot().getNote()).isEmpty();
+    prepare.clearDisks();
+    for (Disk disk : request.getDisksList()) {
+      String name = ApiErrors.quoted(disk.getName());
+      Optional<SetFile> own =
+          variant.getFilesList().stream()
+              .filter(
+                  file ->
+                      file.getName().equals(disk.getName())
+                          && (file.getSecret() || file.getEmpty()))
+              .findAny();
+      if (own.isEmpty()) {
+        prepare.addDisks(disk);
+        if (resumes && !disk.hasShared()) {
+          warnings.add(
+              WarningReason.NEEDS_BOOT.of(
+                  "the VM resumes, so it sees the new disk " + name + " only at its next boot",
+                  Map.of("file", disk.getName())));
+        }
+      } else if (Math.max(disk.getEmptyBytes(), disk.getExtendToBytes())
+          > Math.max(own.get().getSizeBytes(), own.get().getExtendToBytes())) {
+        warnings.add(
+            WarningReason.DISK_NOT_GROWN.of(
+                name + " keeps its data and its size; \"vm update\" enlarges it",
+                Map.of("file", disk.getName())));
+      }
+    }
+  }
+
+  boolean hasNewClaim() {
+    return newClaim;
+  }
+
+  PrepareVmResponse response() {
+    return response.build();
+  }
+}

@@ -1,0 +1,238 @@
+package dev.assetmanagerd.agent.save;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.manifest.VmSettingsFile;
+import dev.assetmanagerd.storage.file.FileModes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Which files of its directory a SaveVm includes. */
+class DiskSelectionTest extends SaveFixture {
+  @BeforeEach
+  void boot() throws IOException {
+    prepare(FIRECRACKER);
+  }
+
+  @Test
+  void saveHasTheDisksTheSettingsAndTheSharedFiles() throws IOException {
+    write(VmSettingsFile.NAME, "settings");
+    write("disk.log", "x".repeat(64 << 10));
+    write("initrd.img", "not a disk");
+    Files.createFile(Files.createDirectory(vm.resolve("dev")).resolve("kvm"));
+    pauseFull();
+    Publication save = save(paused().setCheckpoint("before"));
+    assertThat(names(save))
+        .containsExactly("memory", "state", "disk", "vmlinux", VmSettingsFile.NAME);
+    assertThat(warnings(save)).isEmpty();
+    assertThat(stored(save, "disk")).isEqualTo("a disk");
+    assertThat(stored(save, "vmlinux")).isEqualTo("kernel");
+    assertThat(save.getContent().getMembersList())
+        .extracting(Asset::getId)
+        .containsExactly("kernel");
+    assertThat(save.getContent().getHistoryList()).containsExactly(save.getToken(), "image");
+    assertThat(save.getSet().getSaveNumber()).isEqualTo(1);
+    assertThat(save.getSet().getNote().getCheckpoint()).isEqualTo("before");
+    assertThat(save.getSet().getNote().getUses().getMonitorList())
+        .containsExactly("memory", "state");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "data.raw, x",
+    "data.vmdk, x",
+    "OVMF_VARS.fd, x",
+    "data.img, x",
+    "data, XFSB",
+    "state.img, KDMV"
+  })
+  void diskIsRecognisedByItsNameOrItsFirstBytes(String name, String start) throws IOException {
+    write(name, start + pages("d"));
+    Publication save = save(stopped());
+    assertThat(stored(save, name)).isEqualTo(start + pages("d"));
+    assertThat(warnings(save)).isEmpty();
+  }
+
+  @Test
+  void newDiskOfAStoppedVmCanBeNamed() throws IOException {
+    write("data.raw", "data");
+    assertThat(names(save(stopped().addFiles(file("data.raw"))))).contains("data.raw");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"vol1", "ram.img", "app-state"})
+  void declaredDiskKeepsItsRoleWhateverItsName(String name) throws IOException {
+    write(name, "first");
+    resume(save(stopped().addFiles(file(name).setDisk(true))));
+    write(name, "second");
+    Publication save = save(stopped());
+    assertThat(stored(save, name)).isEqualTo("second");
+    assertThat(save.getSet().getNote().getUses().getMonitorList()).isEmpty();
+  }
+
+  @Test
+  void fileOfUnknownRoleIsADiskOnlyBesideMemoryAndState() throws IOException {
+    write("vol1", "data");
+    assertThatThrownBy(() -> save(stopped().addFiles(file("vol1")))).hasMessageContaining("--disk");
+    pauseFull();
+    save(paused().addFiles(file("vol1")));
+    assertThat(names(save(stopped()))).containsExactly("disk", "vol1", "vmlinux");
+    assertThat(warnings(save(stopped().addOmit("vol1")))).isEmpty();
+  }
+
+  @Test
+  void memoryIsNeverMistakenForADisk() throws IOException {
+    pauseInto("guest.raw", 'a', 0);
+    assertThat(names(save(paused("guest.raw", false)))).doesNotContain("guest.raw");
+    assertThatThrownBy(() -> save(stopped().addFiles(file("state").setDisk(true))))
+        .hasMessageContaining("another name");
+    write("disk", "shut down");
+    Publication save = save(stopped());
+    assertThat(names(save)).containsExactly("disk", "vmlinux");
+    assertThat(warnings(save)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "hard link, data.ext4",
+    "symbolic link, data",
+    "symbolic link, kernel-src.ext4",
+    "subdirectory, drives",
+    "copy, blob",
+    "copy, ram.img",
+    "copy, state.img"
+  })
+  void possibleDiskThatIsLeftOutIsReportedUntilItIsOmitted(String how, String name)
+      throws IOException {
+    Path volume = Files.writeString(home.resolve("volume"), "d".repeat(64 << 10));
+    switch (how) {
+      case "hard link" -> Files.createLink(vm.resolve(name), volume);
+      case "symbolic link" -> Files.createSymbolicLink(vm.resolve(name), volume);
+      case "subdirectory" ->
+          Files.copy(volume, Files.createDirectory(vm.resolve(name)).resolve("data.ext4"));
+      default -> Files.copy(volume, vm.resolve(name));
+    }
+    Publication save = save(stopped());
+    assertThat(names(save)).doesNotContain(name);
+    assertThat(warnings(save)).singleElement().asString().contains(name, "not saved");
+    assertThat(save.getSet().getNote().getUses().getVolumesList()).containsExactly(name);
+    assertThat(save(stopped().addOmit(name)).getSet().getNote().getUses().getVolumesList())
+        .isEmpty();
+  }
+
+  @Test
+  void hardLinkedDiskIsSavedOnlyIfNobodyElseCanHaveLinkedIt() throws IOException {
+    Files.createLink(vm.resolve("data.img"), Files.writeString(home.resolve("volume"), "data"));
+    var call = stopped().addFiles(file("data.img"));
+    for (String mode : List.of("rwxrwx---", "rwx---rwx")) {
+      FileModes.setPermissions(vm, mode);
+      assertThatThrownBy(() -> save(call)).hasMessageContaining("other hard links");
+    }
+    FileModes.setPermissions(vm, "rwxr-xr-x");
+    assertThat(stored(save(call), "data.img")).isEqualTo("data");
+  }
+
+  @Test
+  void symbolicLinkIsNeverFollowed() throws IOException {
+    Files.createSymbolicLink(
+        vm.resolve("data.img"), Files.writeString(home.resolve("volume"), "data"));
+    assertThatThrownBy(() -> save(stopped().addFiles(file("data.img").setDisk(true))))
+        .hasMessageContaining("not a regular file");
+  }
+
+  @Test
+  void replacedKernelIsSavedAsTheVmHasIt() throws IOException {
+    write("vmlinux", "another kernel");
+    assertThat(stored(save(stopped()), "vmlinux")).isEqualTo("another kernel");
+  }
+
+  @Test
+  void diskThatIsEmptyOrGoneIsRejected() throws IOException {
+    write("disk", "");
+    assertThatThrownBy(() -> save(stopped())).hasMessageContaining("0 bytes");
+    Files.delete(vm.resolve("disk"));
+    assertThatThrownBy(() -> save(stopped())).isInstanceOf(NoSuchFileException.class);
+    assertThatThrownBy(() -> save(stopped().addOmit("disk")))
+        .hasMessageContaining("nothing to save");
+  }
+
+  @Test
+  void pausedVmLosesItsMemoryOnlyOnPurpose() throws IOException {
+    pauseFull();
+    assertThatThrownBy(() -> save(stopped())).hasMessageContaining("the VMM has written");
+    assertThatThrownBy(() -> save(paused().removeFiles(1)))
+        .hasMessageContaining("lacks the VM's file \"state\"");
+    write("memory.new", "memory");
+    assertThatThrownBy(() -> save(paused().removeFiles(0)))
+        .hasMessageContaining("as the source of the memory");
+    assertThat(names(save(stopped().addOmit("state")))).containsExactly("disk", "vmlinux");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "mem-store.xfs, false",
+    "mem-store.xfs, true",
+    "app-state.raw, false",
+    "app-state.raw, true"
+  })
+  void namedDiskIsNotTakenForMemoryOrState(String name, boolean withMemory) throws IOException {
+    write(name, "XFSB" + pages("d"));
+    if (withMemory) {
+      pauseFull();
+    }
+    resume(save((withMemory ? paused() : stopped()).addFiles(file(name))));
+    assertThat(names(save(stopped()))).contains(name);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"app-state.raw", "ram.img"})
+  void diskWithoutAHeaderThatSoundsLikeMemoryOrStateMustBeDeclared(String name) throws IOException {
+    write(name, "data");
+    assertThatThrownBy(() -> save(stopped().addFiles(file(name)))).hasMessageContaining("--disk");
+    pauseFull();
+    assertThatThrownBy(() -> save(paused().addFiles(file(name)))).hasMessageContaining("--disk");
+
+    assertThat(warnings(save(paused().addFiles(file(name).setDisk(true))))).isEmpty();
+  }
+
+  @Test
+  void secondStateFileOfAnotherVmmGetsAWarning() throws IOException {
+    prepare("another VMM");
+    write("app-state.raw", "data");
+    pauseFull();
+
+    assertThat(warnings(save(paused().addFiles(file("app-state.raw")))))
+        .singleElement()
+        .asString()
+        .contains("app-state.raw", "counts as memory or state");
+  }
+
+  @Test
+  void saveThatOnlyDropsTheMemorySaysSo() throws IOException {
+    pauseFull();
+    String withMemory = save(paused()).getToken();
+    assertThat(warnings(save(stopped())))
+        .singleElement()
+        .asString()
+        .contains(withMemory, "boots next");
+    assertThat(warnings(save(stopped()))).isEmpty();
+  }
+
+  @Test
+  void publishCannotForgetADiskThatTheVmHasWritten() throws IOException {
+    pauseFull();
+    assertThatThrownBy(() -> publish(request().removeFiles(2)))
+        .hasMessageContaining("has written to");
+  }
+}

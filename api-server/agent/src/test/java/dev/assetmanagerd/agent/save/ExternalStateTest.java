@@ -1,0 +1,75 @@
+package dev.assetmanagerd.agent.save;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.assetmanagerd.agent.v1.Publication;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A save warns of what the VM needs besides its disks, and records it for each prepare. */
+class ExternalStateTest extends SaveFixture {
+  private void writeQcow2(String other, boolean asDataFile) throws IOException {
+    ByteBuffer header = ByteBuffer.allocate(PAGE).putInt(0x514649fb).putInt(3).putInt(100, 104);
+    header.position(104).putInt(0xe2792aca).putInt(3).put("raw".getBytes(UTF_8));
+    if (asDataFile) {
+      header.putInt(120, 0x44415441).putInt(124, other.length());
+    } else {
+      header.putLong(8, 128).putInt(16, other.length());
+    }
+    Files.write(vm.resolve("disk"), header.put(128, other.getBytes(UTF_8)).array());
+  }
+
+  private void assertLeftOut(String name) throws IOException {
+    Publication save = save(stopped());
+    assertThat(warnings(save)).singleElement().asString().contains(name, "not saved");
+    assertThat(save.getSet().getNote().getUses().getVolumesList()).containsExactly(name);
+    assertThat(warnings(save(stopped().addOmit(name)))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/images/base.qcow2, false", "../disk, false", "absent, false", "/images/data, true"})
+  void fileThatAQcow2NeedsIsReported(String name, boolean asDataFile) throws IOException {
+    prepare("qemu");
+    writeQcow2(name, asDataFile);
+    assertLeftOut(name);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "base.img", "./base.img", "vmlinux"})
+  void backingFileInTheSaveNeedsNoWarning(String name) throws IOException {
+    prepare("qemu");
+    write("base.img", "a base");
+    writeQcow2(name, false);
+    assertThat(warnings(save(stopped()))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {-1, Long.MAX_VALUE, 2047})
+  void forgedHeaderDoesNotPreventTheSave(long offset) throws IOException {
+    prepare("qemu");
+    Files.write(
+        vm.resolve("disk"),
+        ByteBuffer.allocate(PAGE)
+            .putInt(0x514649fb)
+            .putInt(3)
+            .putLong(offset)
+            .putInt(9)
+            .putInt(100, -1)
+            .array());
+    assertLeftOut("a backing file");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"tpm2-00.permall, tpm2-00.permall", "tpm/tpm-00.permall, tpm"})
+  void stateOfSwtpmIsReported(String path, String name) throws IOException {
+    prepare("qemu");
+    Files.createDirectory(vm.resolve("tpm"));
+    write(path, "keys");
+    assertLeftOut(name);
+  }
+}

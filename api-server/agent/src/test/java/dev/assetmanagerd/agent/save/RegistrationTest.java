@@ -1,0 +1,63 @@
+package dev.assetmanagerd.agent.save;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * What an accepted save will ask the cluster to register, and what its caller learns about that.
+ */
+class RegistrationTest extends SaveFixture {
+  @BeforeEach
+  void bootAndPause() throws IOException {
+    prepare(FIRECRACKER);
+    pauseFull();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', 7", "the VM has a newer snapshot, 1"})
+  void snapshotHasSeenTheHeadOnlyIfItDoesNotConflictWithIt(String conflict, long seen)
+      throws IOException {
+    var call = request();
+    call.getVmBuilder().setName("web");
+    clusterAnswer.setRevision(7).setConflict(conflict);
+    assertThat(publish(call).getSet().getSeenRevision()).isEqualTo(seen);
+    clusterAnswer.setRevision(8);
+    assertThat(publish(call).getSet().getSeenRevision()).isEqualTo(seen);
+  }
+
+  @Test
+  void snapshotThatTheClusterCouldNeverRegisterIsRejected() {
+    var call = request();
+    call.getVmBuilder().setName("not a name");
+    assertThatThrownBy(() -> publish(call)).hasMessageContaining("INVALID_ARGUMENT");
+  }
+
+  @Test
+  void callerGetsTheLeaseAndAWarningIfItEndsWithTheVm() throws IOException {
+    var call = request();
+    call.getLeaseBuilder().setAcquiredBy("holder");
+    Publication save = publish(call);
+    assertThat(save.getResponse().getLeaseId()).isEqualTo("lease");
+    assertThat(warnings(save)).singleElement().asString().contains("ReleaseHolder ends it too");
+  }
+
+  @Test
+  void callerIsWarnedIfTheDirectoryIsTooLargeToFindAllDisks() throws IOException {
+    for (int i = 0; i < VmFiles.MAX_LISTED; i++) {
+      Files.createFile(vm.resolve(i + ".log"));
+    }
+    assertThat(warnings(save(paused())))
+        .singleElement()
+        .asString()
+        .contains("only if you declare it");
+  }
+}

@@ -1,8 +1,0 @@
-package dev.assetmanagerd.config;
-
-/** A switch whose default follows from other options. */
-public enum AutoSwitch {
-  AUTO,
-  TRUE,
-  FALSE
-}

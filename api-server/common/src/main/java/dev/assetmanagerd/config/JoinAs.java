@@ -1,9 +1,0 @@
-package dev.assetmanagerd.config;
-
-/** The role that a node without data asks the cluster for. */
-public enum JoinAs {
-  LISTENER,
-  VOTER,
-  /** The node does not ask. It waits until an operator adds it. */
-  NONE
-}

@@ -1,0 +1,88 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.PageHashTableCache;
+import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.files.SingleUseVmFile;
+import dev.assetmanagerd.host.prepare.AssetResolver.Found;
+import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.packing.LayeredFile;
+import dev.assetmanagerd.packing.PackSizeThresholds;
+import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.CacheReservations;
+import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.place.FilePlacer;
+import dev.assetmanagerd.storage.place.VmFile;
+import dev.assetmanagerd.storage.place.VmFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets a VM that resumes in its old directory keep a disk that already has the save's bytes. The
+ * disk gets a second name among the cache's temporary files, and is then placed like one that was
+ * just expanded. So a failure or a crash leaves what it would leave otherwise. Thread-safe; blocks.
+ */
+record DiskReuse(AssetFiles files, FilePlacer placement) {
+  private static final Logger log = LoggerFactory.getLogger(DiskReuse.class);
+
+  /** Empty in any doubt, and if a reflink is quicker than reading the disk. */
+  Optional<LocalBlob> find(VmDirectory directory, Found set, SetFile file, Duration timeout) {
+    SetFiles stored = new SetFiles(files);
+    LocalBlobs cache = files.cache().orElse(null);
+    if (cache == null
+        || !file.getSecret()
+        || !PackSizeThresholds.deservesLayers(file.getSizeBytes())
+        || (stored.canClone() && (set.pending().isPresent() || stored.isExpanded(file)))) {
+      return Optional.empty();
+    }
+    Path link = null;
+    try (VmFiles old = placement.open(directory.path());
+        CacheReservations reservations = cache.reservations()) {
+      VmFile disk = old.file(file.getName());
+      link = reservations.newFile();
+      Files.delete(link);
+      if (disk.sizeBytes() == file.getSizeBytes()
+          && disk.linkIfUnused(link, directory.owner())
+          && hasSavedBytes(LayeredFile.of(link), set, file, new PageHashTableCache(cache), timeout)
+          && disk.isUnused()
+          && Files.getLastModifiedTime(link).to(TimeUnit.NANOSECONDS) == disk.modifiedNanos()) {
+        LocalBlob kept = new SingleUseVmFile(link, unmoved -> {});
+        link = null;
+        return Optional.of(kept);
+      }
+    } catch (IOException e) {
+      log.debug("{} in {} is not reused: {}", file.getName(), directory.path(), e.toString());
+    } finally {
+      if (link != null) {
+        DurableFiles.discard(link);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private boolean hasSavedBytes(
+      LayeredFile disk, Found set, SetFile file, PageHashTableCache tables, Duration timeout)
+      throws IOException {
+    if (set.pending().isPresent()) {
+      return set.pending().get().hasBytes(file.getName(), disk);
+    }
+    if (tables.changesSince(file, disk).filter(changes -> changes.ranges().isEmpty()).isEmpty()) {
+      return false;
+    }
+    // The disk is about to be used, and must not be the save's last copy.
+    if (!new SetFiles(files).isExpanded(file)) {
+      for (String checksum : Manifests.checksums(file)) {
+        files.hold(set.member(file, checksum), timeout).close();
+      }
+    }
+    return true;
+  }
+}

@@ -1,0 +1,94 @@
+package dev.assetmanagerd.audit;
+
+import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.audit.v1.ListEventsRequest;
+import dev.assetmanagerd.audit.v1.ListEventsResponse;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.PageLimits;
+import dev.assetmanagerd.call.PageToken;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.registry.model.AuditPage;
+import dev.assetmanagerd.registry.model.AuditQuery;
+import io.grpc.stub.StreamObserver;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** What operators may ask about who changed what. */
+public final class AuditTrailService implements AuditServiceGrpc.AsyncService {
+  private static final Pattern METHOD = Pattern.compile("[A-Za-z]*(/?[A-Za-z]+)?|[a-z_]+");
+
+  private final RegistryAccess registry;
+
+  public AuditTrailService(RegistryAccess registry) {
+    this.registry = registry;
+  }
+
+  @Override
+  public void listEvents(ListEventsRequest request, StreamObserver<ListEventsResponse> response) {
+    UnaryResponses.answer(request, response, this::list);
+  }
+
+  private CompletableFuture<ListEventsResponse> list(CallScope scope, ListEventsRequest request) {
+    ListEventsRequest filters = request.toBuilder().clearPageSize().clearPageToken().build();
+    AuditQuery query = query(request, filters);
+    return registry
+        .read(scope, registry.deadline(), view -> view.auditEvents(query))
+        .thenApply(page -> response(page, filters));
+  }
+
+  private static AuditQuery query(ListEventsRequest request, ListEventsRequest filters) {
+    if (!METHOD.matcher(request.getMethod()).matches()) {
+      throw ApiErrors.invalid(
+          "method",
+          request.getMethod(),
+          "must be a method, such as AcquireAsset or AssetManagerService/AcquireAsset, or an action, such as acquire_asset");
+    }
+    String token = request.getPageToken();
+    return new AuditQuery(
+        FieldChecks.orNull(
+            FieldChecks.text("caller", request.getCaller(), FieldChecks.MAX_LOCATION_CHARS)),
+        FieldChecks.orNull(request.getMethod()),
+        FieldChecks.orNull(FieldChecks.optionalId("id", request.getId())),
+        time("from_millis", request.getFromMillis()),
+        time("until_millis", request.getUntilMillis()),
+        token.isEmpty() ? null : before(PageToken.decode("page_token", token, filters), token),
+        PageLimits.size(request.getPageSize()));
+  }
+
+  private static @Nullable Long time(String field, long millis) {
+    if (millis < 0) {
+      throw ApiErrors.invalid(field, "is " + millis + "; must not be negative");
+    }
+    return millis == 0 ? null : millis;
+  }
+
+  private static Long before(String number, String token) {
+    try {
+      return Long.valueOf(number);
+    } catch (NumberFormatException e) {
+      throw PageToken.refused("page_token", token);
+    }
+  }
+
+  /** Cut where the message would become too large; the next page goes on from there. */
+  private static ListEventsResponse response(AuditPage page, ListEventsRequest filters) {
+    ListEventsResponse.Builder response = ListEventsResponse.newBuilder();
+    Long next = page.next();
+    long bytes = 0;
+    for (AuditPage.Entry entry : page.events()) {
+      bytes += entry.event().getSerializedSize();
+      if (bytes > PageLimits.MAX_BYTES && response.getEventsCount() > 0) {
+        next = entry.number() + 1;
+        break;
+      }
+      response.addEvents(entry.event());
+    }
+    return next == null
+        ? response.build()
+        : response.setNextPageToken(PageToken.encode(next.toString(), filters)).build();
+  }
+}

@@ -1,0 +1,209 @@
+package dev.assetmanagerd.backup;
+
+import com.google.common.base.Stopwatch;
+import com.google.common.collect.Comparators;
+import com.google.common.collect.Lists;
+import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.leader.JobSchedule;
+import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.recovery.StoredBackupName;
+import dev.assetmanagerd.registry.RegistryFingerprint;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
+import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a few backups in the blob store, for a cluster without BACKUP_LOCATION. The registry does
+ * not list them, so they retain no blobs, and making one changes nothing that would call for the
+ * next. Their names tell a new leader whether one is due.
+ */
+final class BackupsInBlobStore implements LeaderJob {
+  private static final Logger log = LoggerFactory.getLogger(BackupsInBlobStore.class);
+  private static final int KEEP = 5;
+  private static final int POLLS_PER_CHECK = 3;
+  private static final int CHECKS_PER_BACKUP = 10;
+
+  /** Each such span of work delays the next check by one interval, to spare a huge registry. */
+  private static final Duration WORK_PER_CHECK = Duration.ofMillis(1500);
+
+  /** VMs have their recovery records, and leases change all the time. */
+  private static final Duration USAGE_INTERVAL = Duration.ofDays(1);
+
+  private static final String README =
+      "Backups of the cluster's metadata. If all nodes are lost, run this on each new one:\n"
+          + "assetmanagerd backup restore "
+          + StoredBackupName.NEWEST
+          + "\n";
+
+  /** The registry when a term began. Later writes raise the index, which would hide a rollback. */
+  private record TermStart(long term, long index, String images) {}
+
+  private final NodeContext node;
+  private final StoreOwnership ownership;
+  private final BlobStore store;
+  private final Supplier<BackupDestination> places;
+  private final BackupMaker maker;
+  private Deadline next = Deadlines.after(Duration.ZERO);
+  private TermStart start = new TermStart(0, 0, "");
+  private long comparedTerm;
+  private volatile long upToDateSeconds;
+
+  /**
+   * @param places opens the backups' directory in the present store
+   */
+  BackupsInBlobStore(
+      NodeContext node,
+      StoreOwnership ownership,
+      BlobStore store,
+      Supplier<BackupDestination> places,
+      BackupMaker maker) {
+    this.node = node;
+    this.ownership = ownership;
+    this.store = store;
+    this.places = places;
+    this.maker = maker;
+  }
+
+  void start() {
+    node.leaderJob("store-backups", JobSchedule.every(checkInterval()))
+        .interruptAtClose()
+        .start(this);
+  }
+
+  private Duration checkInterval() {
+    return ownership.pollInterval().multipliedBy(POLLS_PER_CHECK);
+  }
+
+  /** When this node last found that no backup was due, in Unix seconds; 0 if it never has. */
+  long upToDateSeconds() {
+    return upToDateSeconds;
+  }
+
+  @Override
+  public void run(long term) {
+    if (ownership.generation() == 0) {
+      return;
+    }
+    if (start.term() != term) {
+      start =
+          node.registry()
+              .readLocal(
+                  view ->
+                      new TermStart(
+                          term, view.applied().index(), RegistryFingerprint.of(view).images()));
+      return; // clients are reconnecting
+    }
+    if (!next.isExpired()) {
+      return;
+    }
+    Instant begun = node.clock().instant();
+    Duration pause = Duration.ZERO;
+    try {
+      if (ownership.look().isPresent()) {
+        return;
+      }
+      Optional<StoredBackupName> newest = StoredBackupName.newest(store.files());
+      if (comparedTerm != term && newest.isPresent()) {
+        keepIfAhead(newest.get());
+      }
+      comparedTerm = term;
+      Stopwatch work = Stopwatch.createStarted();
+      if (isDue(newest)) {
+        pause = checkInterval().multipliedBy(CHECKS_PER_BACKUP);
+        make(newest.map(StoredBackupName::number).orElse(0L) + 1);
+      }
+      pause =
+          Comparators.max(
+              pause, checkInterval().multipliedBy(work.elapsed().dividedBy(WORK_PER_CHECK)));
+      upToDateSeconds = begun.getEpochSecond();
+    } catch (IOException | StatusRuntimeException e) {
+      log.warn("the backups in the store cannot be updated; trying again: {}", e.getMessage());
+    } finally {
+      next = Deadlines.after(pause);
+    }
+  }
+
+  private void keepIfAhead(StoredBackupName backup) throws IOException {
+    if (backup.generation() == ownership.generation()
+        && backup.index() > start.index()
+        && node.leader().holds(start.term()) // or the backup may be a later leader's
+        && !backup.precedesRollback(store.files())) {
+      log.error(
+          "the registry was rolled back; the backup {} is newer, and stays until you delete it",
+          backup.url());
+      ownership.keepOrphans(true);
+      store.files().put(backup.rollbackFile(), start.images().getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
+  private boolean isDue(Optional<StoredBackupName> newest) throws IOException {
+    StoredBackupName own =
+        newest.filter(backup -> backup.generation() == ownership.generation()).orElse(null);
+    if (own == null) {
+      return node.registry().readLocal(view -> view.counts().assets() > 0);
+    }
+    RegistryFingerprint now = node.registry().readLocal(RegistryFingerprint::of);
+    if (own.precedesRollback(store.files())) {
+      // Until an image changes, a new backup would only hide the better one.
+      return !now.images()
+          .equals(new String(store.files().read(own.rollbackFile()), StandardCharsets.UTF_8));
+    }
+    Duration age = Duration.between(own.madeAt(), node.clock().instant()).abs();
+    return !now.images().equals(own.content().images())
+        || (!now.equals(own.content()) && age.compareTo(USAGE_INTERVAL) >= 0);
+  }
+
+  private void make(long number) throws IOException {
+    StoreMetadataFiles files = store.files();
+    // This also creates the directory.
+    files.put(StoredBackupName.DIRECTORY + "/README", README.getBytes(StandardCharsets.UTF_8));
+    for (String file : files.list(StoredBackupName.DIRECTORY + "/")) {
+      if (file.endsWith(".partial")) {
+        files.delete(file); // an earlier leader was interrupted
+      }
+    }
+    int generation = ownership.generation();
+    try (BackupDestination place = places.get()) {
+      maker.makeUnlisted(
+          place,
+          copy ->
+              new StoredBackupName(
+                      generation,
+                      number,
+                      copy.applied().index(),
+                      node.clock().instant(),
+                      RegistryFingerprint.of(copy))
+                  .name());
+    }
+    ownership.require();
+    prune(files, generation);
+  }
+
+  /**
+   * The last backup before each takeover or rollback stays, because this cluster may not have its
+   * images.
+   */
+  private static void prune(StoreMetadataFiles files, int generation) throws IOException {
+    Map<Integer, Integer> seen = new HashMap<>();
+    for (StoredBackupName backup : Lists.reverse(StoredBackupName.list(files))) {
+      if (seen.merge(backup.generation(), 1, Integer::sum)
+              > (backup.generation() < generation ? 1 : KEEP)
+          && !backup.precedesRollback(files)) {
+        files.delete(StoredBackupName.DIRECTORY + "/" + backup.name());
+      }
+    }
+  }
+}

@@ -1,0 +1,126 @@
+package dev.assetmanagerd.garbage;
+
+import com.google.common.collect.Iterables;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows.Deletion;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Purges deleted assets once they can no longer be undeleted.
+ *
+ * <p>A registry that was rolled back or restored may list an asset as deleted although it was
+ * undeleted later. Both need a restart. So while the registry is in doubt, deletions from before
+ * this process started are held until somebody requests a sweep. The saves of VMs are not held,
+ * because recovery records protect them.
+ */
+final class DeletedAssetPurger {
+  private static final Logger log = LoggerFactory.getLogger(DeletedAssetPurger.class);
+
+  private final RegistryAccess registry;
+  private final BooleanSupplier inDoubt;
+  private final long startedAt;
+
+  /** The last deletion that was held. For the reaper's thread. */
+  private @Nullable Deletion lastHeld;
+
+  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt) {
+    this.registry = node.registry();
+    this.inDoubt = inDoubt;
+    this.startedAt = node.clock().instant().getEpochSecond();
+  }
+
+  /** Purges one batch, and returns whether there may be more. For one thread. */
+  boolean purgeSome(long term) {
+    if (!mayHold()) {
+      return purge(term, "");
+    }
+    List<Deletion> page = expired(lastHeld);
+    for (Deletion deletion : page) {
+      String id = deletion.record().getAsset().getId();
+      // The command purges all deletions of an id, so none of them may still be needed.
+      if (registry.<Boolean>readLocal(
+          view ->
+              view.deleted().deletion(id, 0).isEmpty()
+                  && view.deleted().ofId(id, Long.MAX_VALUE).stream()
+                      .noneMatch(one -> isHeld(view, one)))) {
+        purge(term, id);
+      } else {
+        log.info("the deleted asset {} keeps its blob for now; gc sweep deletes it", id);
+        lastHeld = deletion;
+      }
+    }
+    return page.size() == DeletionWorker.BATCH;
+  }
+
+  /** The sizes of the blobs of held assets, by location, unless a live asset uses them too. */
+  Map<String, Long> heldBlobs() {
+    Map<String, Long> sizes = new HashMap<>();
+    List<Deletion> page = mayHold() ? expired(null) : List.of();
+    for (; !page.isEmpty(); page = expired(Iterables.getLast(page))) {
+      for (Deletion deletion : page) {
+        Asset asset = deletion.record().getAsset();
+        if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP
+            && registry.<Boolean>readLocal(
+                view ->
+                    isHeld(view, deletion)
+                        && view.blobs().liveReferences(asset.getBackend(), asset.getLocation())
+                            == 0)) {
+          sizes.put(asset.getLocation(), asset.getSizeBytes());
+        }
+      }
+    }
+    return sizes;
+  }
+
+  /** Purges all expired assets, including the held ones. */
+  void purgeAll(long term, Runnable check) {
+    while (registry.<Boolean>readLocal(view -> view.deleted().anyExpired()) && purge(term, "")) {
+      check.run();
+    }
+  }
+
+  private boolean mayHold() {
+    return inDoubt.getAsBoolean()
+        && registry
+            .readLocal(view -> view.deleted().oldest())
+            .filter(this::predatesStart)
+            .isPresent();
+  }
+
+  private boolean predatesStart(Deletion deletion) {
+    return deletion.record().getDeletedAt() < startedAt;
+  }
+
+  private boolean isHeld(RegistryView view, Deletion deletion) {
+    return predatesStart(deletion)
+        && !view.erasures().isFormer(deletion.record().getAsset().getChecksum());
+  }
+
+  private List<Deletion> expired(@Nullable Deletion after) {
+    return registry.readLocal(view -> view.deleted().expired(after, DeletionWorker.BATCH));
+  }
+
+  /** Without an id, purges a batch of expired assets. Returns whether there are more. */
+  @CanIgnoreReturnValue
+  private boolean purge(long term, String id) {
+    PurgeDeleted.Builder purge =
+        PurgeDeleted.newBuilder().setAssetId(id).setLimit(DeletionWorker.BATCH);
+    return registry
+        .proposeInTerm(term, Command.newBuilder().setPurgeDeleted(purge))
+        .getDeletedPurged()
+        .getMore();
+  }
+}

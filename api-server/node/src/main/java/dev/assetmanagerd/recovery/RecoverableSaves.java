@@ -1,0 +1,153 @@
+package dev.assetmanagerd.recovery;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Maps;
+import com.google.common.util.concurrent.UncheckedExecutionException;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.SetMember;
+import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.storage.blob.BlobReader;
+import dev.assetmanagerd.storage.blob.Hashing;
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Finds out which saves of a recovery record the store can still provide. Thread-safe; blocks. */
+final class RecoverableSaves {
+  private static final int MAX_REMEMBERED = 10_000;
+
+  private final RegistryAccess registry;
+  private final BlobReader blobs;
+  private final StorageBackend backend;
+
+  /** By location. Many VMs share the files of their image. */
+  private final Cache<String, Boolean> present =
+      CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
+
+  RecoverableSaves(RegistryAccess registry, BlobReader blobs, StorageBackend backend) {
+    this.registry = registry;
+    this.blobs = blobs;
+    this.backend = backend;
+  }
+
+  /** The files of a record, by the references that its saves have to them. */
+  static Map<SetMember, DeletedRecord> byMember(VmNote record) {
+    Map<SetMember, DeletedRecord> members = new LinkedHashMap<>();
+    for (DeletedRecord file : record.getMembersList()) {
+      members.put(
+          SetMember.newBuilder()
+              .setAssetId(file.getAsset().getId())
+              .setChecksum(file.getAsset().getChecksum())
+              .build(),
+          file);
+    }
+    return members;
+  }
+
+  /** The blobs of a record, without those of images. */
+  static Set<String> ownLocations(VmNote record) {
+    return Stream.concat(
+            record.getSavesList().stream(),
+            record.getMembersList().stream()
+                .filter(file -> file.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE))
+        .map(part -> part.getAsset().getLocation())
+        .collect(Collectors.toSet());
+  }
+
+  static boolean isIntact(DeletedRecord asset) {
+    return asset.getAsset().getStatus() != AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  static boolean hasDamagedHead(VmNote record) {
+    return record.getSavesCount() > 0 && !isIntact(record.getSaves(0));
+  }
+
+  /** Gives each missing file, and each save that needs one, the status ERROR. */
+  VmNote checked(VmNote record) throws IOException {
+    VmNote.Builder checked = record.toBuilder();
+    for (DeletedRecord.Builder file : checked.getMembersBuilderList()) {
+      check(file.getAssetBuilder(), true);
+    }
+    Set<SetMember> intact =
+        Maps.filterValues(byMember(checked.build()), RecoverableSaves::isIntact).keySet();
+    for (DeletedRecord.Builder save : checked.getSavesBuilderList()) {
+      check(save.getAssetBuilder(), intact.containsAll(save.getMembersList()));
+    }
+    return checked.build();
+  }
+
+  /** If all saves of a VM are damaged, adds the newest replaced save that the store still has. */
+  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records) throws IOException {
+    if (state.getSavesCount() == 0
+        || checked(state).getSavesList().stream().anyMatch(RecoverableSaves::isIntact)) {
+      return state;
+    }
+    String uid = VmRows.uid(state.getName(), state.getRecord());
+    for (VmNote record : records) {
+      if (VmRows.uid(record.getName(), record.getRecord()).equals(uid)) {
+        VmNote replaced = checked(record.getReplaced());
+        Optional<DeletedRecord> newest =
+            replaced.getSavesList().stream()
+                .filter(RecoverableSaves::isIntact)
+                .max(Comparator.comparingLong(save -> save.getSnapshot().getNumber()));
+        if (newest.isPresent()) {
+          return RecoveryRecordMerge.withSaves(state, replaced, newest.get()::equals);
+        }
+      }
+    }
+    return state;
+  }
+
+  /** Also sets the backend, because the store may be a copy of another kind. */
+  private void check(Asset.Builder asset, boolean hasMembers) throws IOException {
+    if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP) {
+      asset
+          .setBackend(backend)
+          .setStatus(
+              hasMembers && isPresent(asset.build())
+                  ? AssetStatus.ASSET_STATUS_AVAILABLE
+                  : AssetStatus.ASSET_STATUS_ERROR);
+    }
+  }
+
+  private boolean isPresent(Asset asset) throws IOException {
+    try {
+      return present.get(
+          asset.getLocation(),
+          () ->
+              blobs.has(asset.getLocation(), asset.getSizeBytes())
+                  && (!wasDamaged(asset) || hasRightBytes(asset)));
+    } catch (ExecutionException | UncheckedExecutionException e) {
+      throw Await.asIoOrThrow(Objects.requireNonNull(e.getCause()));
+    }
+  }
+
+  private boolean wasDamaged(Asset asset) {
+    Asset registered = registry.readLocal(view -> view.asset(asset.getId())).orElse(asset);
+    return asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR
+        || registered.getStatus() == AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  private boolean hasRightBytes(Asset asset) throws IOException {
+    try (ReadableByteChannel bytes = blobs.open(asset.getLocation(), 0)) {
+      return Hashing.sha256(bytes).digest().hex().equals(asset.getChecksum());
+    }
+  }
+}

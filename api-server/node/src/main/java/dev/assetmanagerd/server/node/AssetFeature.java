@@ -1,0 +1,265 @@
+package dev.assetmanagerd.server.node;
+
+import dev.assetmanagerd.asset.AccessTimeTracker;
+import dev.assetmanagerd.asset.AssetBlockIndexes;
+import dev.assetmanagerd.asset.AssetDeletion;
+import dev.assetmanagerd.asset.AssetQueries;
+import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.AssetRegistration;
+import dev.assetmanagerd.asset.RegistrySparseDigests;
+import dev.assetmanagerd.asset.StoredBlobHasher;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.build.BuildWaiter;
+import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.erasure.ErasedBlobSweep;
+import dev.assetmanagerd.erasure.ErasureRecords;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
+import dev.assetmanagerd.garbage.GarbageFeature;
+import dev.assetmanagerd.host.files.AssetFiles;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prepare.AssetPreparer;
+import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
+import dev.assetmanagerd.lease.AssetLeaseCalls;
+import dev.assetmanagerd.lease.InternalReadLeases;
+import dev.assetmanagerd.manifest.HostProperties;
+import dev.assetmanagerd.prepare.CacheCleanup;
+import dev.assetmanagerd.prepare.ReadyCopyAssetLookup;
+import dev.assetmanagerd.prepare.RegistryAssetResolver;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
+import dev.assetmanagerd.recovery.StoreIdentity;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.set.SetService;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.storage.place.FilePlacer;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.transfer.PackTransferPresigner;
+import dev.assetmanagerd.transfer.SetBlobWriter;
+import dev.assetmanagerd.transfer.TransferModule;
+import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.vm.OwnerService;
+import dev.assetmanagerd.vm.VmEraser;
+import dev.assetmanagerd.vm.VmOwnerWaiter;
+import dev.assetmanagerd.vm.VmService;
+import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.Supplier;
+
+/** The asset API, with the uploads, garbage collection and VM directories behind its calls. */
+record AssetFeature(
+    AssetFiles files,
+    AssetBlockIndexes indexes,
+    StoredBlobHasher content,
+    AccessTimeTracker access,
+    TransferModule transfers,
+    ReadyCopyPolicy ahead,
+    AssetResolver source,
+    AssetPreparer preparation,
+    PackTransferPresigner direct,
+    RecoveryRecordWriter recoveryRecords) {
+  private static final Duration ACCESS_FLUSH_INTERVAL = Duration.ofSeconds(5);
+  private static final int FETCH_THREADS = 64;
+  private static final int WAITING_THREADS = 256;
+  private static final int CLOSING_THREADS = 16;
+
+  /**
+   * What the features of assets are built on.
+   *
+   * @param registry of this node, for writes that bypass {@link RegistryAccess}
+   * @param blobs the configured store
+   * @param copies provides blobs for which the store has no files on this host
+   * @param placement where VM directories are allowed
+   * @param builds lets calls wait for images that are being built
+   * @param lineage differs for a cluster that was founded anew or restored
+   */
+  record Inputs(
+      NodeConfig config,
+      AssetSettings assets,
+      ReplicatedRegistry registry,
+      BlobStore blobs,
+      StoreIdentity identity,
+      RemoteAssetSources copies,
+      TransferSettings transfers,
+      FilePlacer placement,
+      BuildWaiter builds,
+      SignatureCheck signatures,
+      String lineage) {}
+
+  /** Starts the feature. A stop drops times of access that are not stored yet. */
+  static AssetFeature start(
+      NodeContext node,
+      Inputs in,
+      Supplier<List<String>> hostClaims,
+      Supplier<FleetPrefetcher> fleet) {
+    Executor closers = node.threads(Threads.pool("asset-close-%d", CLOSING_THREADS));
+    ThreadPoolExecutor fetchers = node.threads(Threads.unqueued("asset-fetch-%d", FETCH_THREADS));
+    // When all are busy, a call fetches on its own thread: it never waits for the bytes of others.
+    fetchers.setRejectedExecutionHandler(new ThreadPoolExecutor.CallerRunsPolicy());
+    Executor preparing = node.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
+    Executor localPaths = node.threads(Threads.unqueued("asset-local-%d", WAITING_THREADS));
+    ScheduledExecutorService timer = node.threads(Threads.timer("asset-timer"));
+
+    NodeConfig config = in.config();
+    RegistryAccess calls = node.registry();
+    FailPoints failPoints = node.failPoints();
+    BlobStore blobs = in.blobs();
+    AssetSettings assets = in.assets();
+    AssetFiles files =
+        new AssetFiles(
+            assets.backend(),
+            blobs,
+            in.copies(),
+            asset -> calls.readLocal(view -> view.channels().otherTargets(asset.getId())),
+            new RegistrySparseDigests(calls),
+            in.signatures());
+    AssetBlockIndexes indexes = new AssetBlockIndexes(files);
+    StoredBlobHasher content = new StoredBlobHasher(in.copies().cache(), assets.fetchTimeout());
+    Optional<ReadyCopies> ready = in.placement().copies();
+    node.closeAtStop(new CacheCleanup(in.copies().cache(), ready, calls));
+    ReadyCopyPolicy ahead =
+        node.closeAtStop(
+            new ReadyCopyPolicy(ready, files, new ReadyCopyAssetLookup(calls), config.prepare()));
+    TransferModule transfers =
+        node.closeAtStop(
+            new TransferModule(
+                node.nodeId(),
+                calls,
+                assets,
+                in.transfers(),
+                blobs,
+                files,
+                indexes,
+                in.signatures(),
+                new CancellableBlobReads(closers),
+                timer,
+                node.clock(),
+                failPoints));
+    RecoveryRecordWriter recoveryRecords =
+        new RecoveryRecordWriter(
+            node,
+            new StoreOwnership(
+                node, blobs, in.identity(), config.cluster().clusterId(), in.lineage()),
+            blobs,
+            assets::backend);
+    recoveryRecords.start();
+    var garbage =
+        new GarbageFeature(
+            node,
+            config.garbage(),
+            assets::backend,
+            blobs,
+            in.transfers().parts(),
+            content,
+            recoveryRecords,
+            hostClaims);
+    AccessTimeTracker access =
+        node.closeAtStop(new AccessTimeTracker(in.registry(), timer, ACCESS_FLUSH_INTERVAL));
+    var leases =
+        new InternalReadLeases(
+            calls, timer, "prepare:" + node.nodeId() + ":", InternalReadLeases.TTL);
+    AssetResolver source =
+        new RegistryAssetResolver(
+            calls,
+            leases,
+            config.leases(),
+            config.garbage().maxAge(),
+            blobs,
+            recoveryRecords::requireResumable,
+            node.clock());
+    AssetPreparer preparation =
+        new AssetPreparer(
+            source,
+            files,
+            fetchers,
+            in.placement(),
+            ahead,
+            in.signatures(),
+            config.prepare(),
+            HostProperties.ofThisHost(config.rollouts().prefetch().hostLabels()),
+            failPoints);
+    preparation.registerMetrics(node.meters());
+
+    AssetService service =
+        new AssetService(
+            transfers,
+            new AssetRegistration(calls, blobs, in.copies(), content, in.signatures(), assets),
+            new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access),
+            new AssetQueries(calls, in.builds(), failPoints, node.io()),
+            new AssetLeaseCalls(calls, config.leases()),
+            new AssetDeletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints),
+            garbage,
+            preparation,
+            preparing,
+            timer);
+    node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
+    node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
+    transfers.services().forEach(node::serve);
+    PackTransferPresigner direct =
+        new PackTransferPresigner(
+            config.storage().s3().directHosts() ? in.transfers().direct() : Optional::empty);
+    SetBlobWriter setBlobs =
+        new SetBlobWriter(
+            calls,
+            transfers.intake().publisher(),
+            blobs,
+            assets,
+            direct,
+            node.threads(Threads.pool("set-blob-%d", FETCH_THREADS)));
+    SetService sets =
+        SetService.of(
+            calls,
+            transfers.intake(),
+            setBlobs,
+            assets,
+            config.leases(),
+            in.signatures(),
+            recoveryRecords,
+            node.clock());
+    node.serve(SetServiceGrpc.bindService(sets));
+    ErasureRecords erasures = new ErasureRecords(calls, blobs, assets::backend);
+    ErasedBlobSweep.start(
+        node, erasures, () -> recoveryRecords.ownership().refusal().isEmpty(), garbage::reap);
+    VmService vms =
+        new VmService(
+            calls,
+            sets,
+            in.signatures(),
+            recoveryRecords,
+            new VmEraser(calls, erasures, garbage::reap),
+            new VmOwnerWaiter(calls, fleet),
+            node.clock(),
+            node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
+    node.serve(VmServiceGrpc.bindService(vms));
+    node.serve(
+        OwnerServiceGrpc.bindService(
+            new OwnerService(
+                vms, calls, recoveryRecords, config.values().get(AccessOptions.CONFINE_VMS))));
+    transfers.registerMetrics(node.meters());
+    return new AssetFeature(
+        files,
+        indexes,
+        content,
+        access,
+        transfers,
+        ahead,
+        source,
+        preparation,
+        direct,
+        recoveryRecords);
+  }
+}

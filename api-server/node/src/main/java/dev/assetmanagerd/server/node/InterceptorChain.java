@@ -1,0 +1,86 @@
+package dev.assetmanagerd.server.node;
+
+import dev.assetmanagerd.access.ClientCallLimiter;
+import dev.assetmanagerd.call.CallInterceptor;
+import dev.assetmanagerd.cluster.peer.CallDrainGate;
+import dev.assetmanagerd.cluster.peer.LeaderForwarding;
+import dev.assetmanagerd.config.LeaseOptions;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.fleet.AgentClusterIdCheck;
+import dev.assetmanagerd.guard.VmAccessGuard;
+import dev.assetmanagerd.raft.LogIndexOffset;
+import dev.assetmanagerd.telemetry.CallLog;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerInterceptors;
+import io.grpc.ServerServiceDefinition;
+import java.util.List;
+import java.util.Random;
+
+/**
+ * The interceptors of a call, in the order in which it passes them, and why each has its place. The
+ * decorators of {@code HttpServers} come before all of them.
+ */
+final class InterceptorChain {
+  private final ServerInterceptor access;
+  private final ClientCallLimiter clientCalls;
+
+  private final List<ServerInterceptor> interceptors;
+
+  InterceptorChain(
+      NodeResources resources,
+      ClientCallLimiter clientCalls,
+      CallDrainGate gate,
+      LeaderForwarding forwarding,
+      LogIndexOffset offset,
+      VmAccessGuard guard) {
+    this.access = resources.security().access();
+    this.clientCalls = clientCalls;
+    NodeConfig.Log log = resources.config().log();
+    this.interceptors =
+        List.of(
+            // First, because its span and its request id cover everything that follows.
+            resources.tracing().servedCalls(),
+            // Before the access control, so that refused calls are measured as well.
+            resources.metrics().calls(),
+            // Identifies the caller, whom the next ones need to know.
+            access,
+            // After the access control, because each line names the caller.
+            new CallLog(log.calls(), log.slowCall(), System::nanoTime, new Random()::nextDouble),
+            // Before anything is done for the call.
+            new AgentClusterIdCheck(
+                resources.config().cluster().clusterId(),
+                resources.config().values().get(LeaseOptions.CONFINE_HOSTS)),
+            // Before an empty registry can tell an agent that its images do not exist.
+            resources.restore(),
+            // Before the limits, so that calls that a stopping node refuses do not count.
+            gate,
+            // Before the forwarding, because nodes are exempt: the leader would not limit the
+            // client.
+            clientCalls,
+            // Before the headers are read, because the leader reads those of forwarded calls.
+            forwarding,
+            // After the forwarding, so that only the node that answers translates an index.
+            new LogIndexOffsetInterceptor(offset),
+            // After the forwarding, so that the node with the latest state decides.
+            guard,
+            // Last, and only for the services of assets: no other service uses these headers.
+            new CallInterceptor());
+  }
+
+  /** Puts all interceptors before a service of assets. */
+  ServerServiceDefinition toAssets(ServerServiceDefinition service) {
+    return ServerInterceptors.interceptForward(service, interceptors);
+  }
+
+  /** Puts them before another service. */
+  ServerServiceDefinition toOthers(ServerServiceDefinition service) {
+    return ServerInterceptors.interceptForward(
+        service, interceptors.subList(0, interceptors.size() - 1));
+  }
+
+  /** Puts the access control and the limits before health and reflection. */
+  RpcServer.Builder toOwn(RpcServer.Builder server) {
+    return server.interceptOwn(clientCalls).interceptOwn(access); // the last one comes first
+  }
+}

@@ -1,0 +1,380 @@
+package dev.assetmanagerd.server.node;
+
+import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.asset.AssetContentDetector;
+import dev.assetmanagerd.asset.LabelService;
+import dev.assetmanagerd.asset.LeaderAssetRegistrar;
+import dev.assetmanagerd.asset.SearchService;
+import dev.assetmanagerd.asset.SignatureService;
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.audit.AuditRetention;
+import dev.assetmanagerd.audit.AuditTrailService;
+import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
+import dev.assetmanagerd.backup.BackupFeature;
+import dev.assetmanagerd.backup.BackupSettings;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.build.BuildFeature;
+import dev.assetmanagerd.build.BuildListService;
+import dev.assetmanagerd.build.BuildWaiter;
+import dev.assetmanagerd.build.DefaultKernel;
+import dev.assetmanagerd.build.LocalBuilds;
+import dev.assetmanagerd.build.v1.BuildServiceGrpc;
+import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.channel.ChannelService;
+import dev.assetmanagerd.channel.ChannelWarming;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
+import dev.assetmanagerd.cluster.ClusterFeature;
+import dev.assetmanagerd.cluster.blob.PeerBlobs;
+import dev.assetmanagerd.cluster.member.MemberStatuses;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
+import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PullOptions;
+import dev.assetmanagerd.console.ConsoleService;
+import dev.assetmanagerd.console.RecentMetricSamples;
+import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
+import dev.assetmanagerd.console.v1.GetOverviewResponse;
+import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.fleet.AgentBlobSender;
+import dev.assetmanagerd.fleet.AgentService;
+import dev.assetmanagerd.fleet.FleetPrefetcher;
+import dev.assetmanagerd.fleet.LostBlobReceiver;
+import dev.assetmanagerd.fleet.PendingRevocationsAndErasures;
+import dev.assetmanagerd.fleet.PrefetchFeature;
+import dev.assetmanagerd.fleet.ReportingAgents;
+import dev.assetmanagerd.fleet.SlowFetchWaiter;
+import dev.assetmanagerd.garbage.GarbageFeature;
+import dev.assetmanagerd.garbage.scrub.SuspectBlobVerifier;
+import dev.assetmanagerd.guard.NodeRevocationsAndErasures;
+import dev.assetmanagerd.guard.RevocationService;
+import dev.assetmanagerd.guard.VmAccessGuard;
+import dev.assetmanagerd.host.files.RemoteAssetSources;
+import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.host.prefetch.Prefetcher;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.importer.ImportService;
+import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
+import dev.assetmanagerd.lease.LeaseService;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.move.StoreSelector;
+import dev.assetmanagerd.move.StoreService;
+import dev.assetmanagerd.move.SwitchingBlobStore;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.process.ProgramVersion;
+import dev.assetmanagerd.pull.ImageService;
+import dev.assetmanagerd.pull.ImageTagRefresh;
+import dev.assetmanagerd.pull.PullRunner;
+import dev.assetmanagerd.raft.LogIndexOffset;
+import dev.assetmanagerd.raft.RaftNode;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.recovery.RecoveryRecordWriter;
+import dev.assetmanagerd.recovery.StoreIdentity;
+import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.registry.audit.AuditPolicy;
+import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
+import dev.assetmanagerd.search.v1.SearchServiceGrpc;
+import dev.assetmanagerd.setup.ResourceCloser;
+import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.setup.host.SignaturePolicyLoader;
+import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
+import dev.assetmanagerd.store.v1.StoreServiceGrpc;
+import dev.assetmanagerd.transfer.TransferSettings;
+import dev.assetmanagerd.transfer.UploadLimits;
+import dev.assetmanagerd.vm.ErasureService;
+import dev.assetmanagerd.vm.HostClaimRecovery;
+import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
+import dev.assetmanagerd.watch.WatchDispatcher;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+
+/**
+ * The list of a node's features. Each gets a {@link NodeContext}, and adds its services, leader
+ * jobs, meters and resources there. They stop in reverse order, so list a feature after those that
+ * it uses.
+ *
+ * @param builds must be closed before the server waits for its calls
+ * @param watches the same
+ * @param agents the same
+ * @param offset translates log indexes of a restored cluster
+ */
+record NodeFeatures(
+    NodeContext node,
+    BuildWaiter builds,
+    WatchDispatcher watches,
+    ReportingAgents agents,
+    LogIndexOffset offset,
+    VmAccessGuard guard) {
+  private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
+  private static final Duration UPLOAD_IDLE_TIMEOUT = Duration.ofMinutes(2);
+  private static final int MAX_UPLOADS = 64;
+
+  /** The result of {@link #startForAssets}. */
+  record ForAssets(AssetFeature assets, PrefetchFeature prefetch) {}
+
+  /**
+   * Starts all features.
+   *
+   * @throws StartException if one cannot be used as configured
+   */
+  static NodeFeatures start(
+      NodeResources resources,
+      NodeRaftMember member,
+      FailPoints failPoints,
+      ResourceCloser nodeParts)
+      throws StartException {
+    ResourceCloser parts = nodeParts.add(new ResourceCloser());
+    NodeConfig config = resources.config();
+    RaftNode raft = member.raft();
+    ReplicatedRegistry registry = resources.raftTracing().around(raft);
+    NodeContext node =
+        new NodeContext(
+            config.cluster().nodeId(),
+            new RegistryAccess(registry, DEFAULT_DEADLINE, resources.io()),
+            nodeParts.add(member.leadership()), // closed first, so that all jobs end together
+            resources.metrics().meters(),
+            resources.io(),
+            Clock.systemUTC(),
+            failPoints,
+            parts::add);
+
+    StoreSelector stores = resources.stores();
+    stores.follow(node);
+    SwitchingBlobStore blobs = resources.store();
+    AssetSettings assets = config.storage().assets().following(stores::inUse);
+    var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
+    StoreIdentity identity = blobs.guard(node, members::othersPossiblyWithStore);
+    resources.storeHealth().watch(node, members);
+    resources.storeHealth().resignOnWrongStore(node, members, member.local());
+    NodeCache cache = NodeCache.open(config, raft, node.meters(), parts);
+    RemoteAssetSources copies =
+        stores.addTo(cache.copies(new PeerBlobs(member.links(), System::nanoTime)));
+    SignatureCheck signatures = SignaturePolicyLoader.open(config, parts);
+    signatures.registerMetrics(node.meters());
+    var registrar = new LeaderAssetRegistrar(node.registry(), blobs, copies, signatures, assets);
+    var builderd = parts.add(new LazyClientFactory(resources.security()::toServices));
+    BuildWaiter builds =
+        BuildFeature.start(
+            node, config.builderd(), registrar, builderd, resources.raftTracing().builds());
+    config
+        .storage()
+        .defaultKernel()
+        .ifPresent(kernel -> DefaultKernel.start(node, blobs, registrar, kernel));
+    var inputs =
+        new AssetFeature.Inputs(
+            config,
+            assets,
+            registry,
+            blobs,
+            identity,
+            copies,
+            transferSettings(config, resources),
+            resources.placement(),
+            builds,
+            signatures,
+            raft.lineage());
+    ForAssets forAssets = startForAssets(node, inputs, member.links());
+    node.serve(
+        StoreServiceGrpc.bindService(
+            new StoreService(node, stores, blobs, members, forAssets.assets().recoveryRecords())));
+    Prefetcher prefetcher = forAssets.prefetch().prefetcher();
+    ReportingAgents agents = forAssets.prefetch().agents();
+    StoreOwnership ownership = forAssets.assets().recoveryRecords().ownership();
+    resources.restore().watch(node, ownership);
+    boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);
+    NodeRevocationsAndErasures.follow(
+        node, ownership, resources.security().access().revoked(), copies.cache(), agents::wake);
+    var suspects = new SuspectBlobVerifier(node, assets, blobs);
+    forAssets.assets().files().onSuspect(suspects::add);
+    var heals =
+        new LostBlobReceiver(
+            node.registry(), assets, blobs, forAssets.assets().transfers().intake());
+    node.serve(
+        AgentServiceGrpc.bindService(
+            new AgentService(
+                node,
+                forAssets.assets().source(),
+                agents,
+                raft,
+                signatures,
+                suspects,
+                heals,
+                forAssets.assets().direct(),
+                new PendingRevocationsAndErasures(
+                    node.registry(), ownership, "/" + raft.lineage(), confinesVms))));
+    node.servePlain(
+        BlobServiceGrpc.bindService(
+            new AgentBlobSender(
+                node.registry(),
+                forAssets.assets().files(),
+                forAssets.assets().indexes(),
+                cache.streamsForAgents(prefetcher),
+                new SlowFetchWaiter(node, forAssets.assets().files(), assets.fetchTimeout()),
+                prefetcher::expects)));
+    cache.scrub(node, config, assets, blobs, copies);
+    startBackups(node, resources, raft, forAssets.assets().recoveryRecords());
+    ClusterFeature.start(
+        node,
+        config.cluster().clusterId(),
+        raft,
+        member.local(),
+        member.links(),
+        resources.security().toNodes(),
+        cache.streams(prefetcher),
+        resources.logLevels(),
+        config.cluster().replicaCheckInterval());
+    AuditRetention.start(
+        node, new AuditPolicy(config.audit().retentionMillis(), config.audit().maxEvents()));
+    LogIndexOffset offset = new LogIndexOffset(raft);
+    WatchDispatcher watches = startWatches(node, raft, offset);
+    SysdumpFiles.start(node, resources, member);
+    startConsole(node, resources, member);
+    return new NodeFeatures(
+        node,
+        builds,
+        watches,
+        agents,
+        offset,
+        new VmAccessGuard(node.registry(), ownership, confinesVms));
+  }
+
+  /** Starts the features that need no Raft node. Tests run these in process. */
+  static ForAssets startForAssets(NodeContext node, AssetFeature.Inputs in, NodeConnections links) {
+    NodeConfig config = in.config();
+    RegistryAccess registry = node.registry();
+    AssetSettings settings = in.assets();
+    // Recoveries and forks ask the fleet, which can only be built after the assets.
+    CompletableFuture<HostClaimRecovery> hostClaims = new CompletableFuture<>();
+    CompletableFuture<FleetPrefetcher> fleet = new CompletableFuture<>();
+    AssetFeature assets =
+        AssetFeature.start(node, in, () -> hostClaims.join().restore(), fleet::join);
+    node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
+    node.serve(BuildServiceGrpc.bindService(new BuildListService(registry)));
+    node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
+    node.serve(AuditServiceGrpc.bindService(new AuditTrailService(registry)));
+    node.serve(LabelServiceGrpc.bindService(new LabelService(registry, in.signatures())));
+    node.serve(SignatureServiceGrpc.bindService(new SignatureService(registry, in.signatures())));
+    var readers = in.copies().readers(settings.backend(), in.blobs());
+    var imports =
+        new ImportService(
+            registry, settings, config.leases(), readers, assets.content(), node.clock());
+    node.serve(ImportServiceGrpc.bindService(node.closeAtStop(imports)));
+    var prefetch =
+        PrefetchFeature.start(
+            node,
+            config.rollouts().prefetch(),
+            assets.files(),
+            assets.ahead(),
+            assets.access(),
+            links,
+            config.storage().cache().directory().resolve("agents"));
+    fleet.complete(prefetch.fleet());
+    hostClaims.complete(
+        new HostClaimRecovery(
+            registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
+    ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
+    node.closeAtStop(inspecting::shutdownNow);
+    var contents = new AssetContentDetector(assets.files(), settings.check(), inspecting);
+    node.serve(
+        ChannelServiceGrpc.bindService(
+            new ChannelService(registry, prefetch.fleet(), in.signatures(), contents)));
+    PullRunner pulls =
+        node.closeAtStop(
+            new PullRunner(
+                PullOptions.read(config),
+                registry,
+                assets.transfers(),
+                assets.files(),
+                settings.fetchTimeout()));
+    LocalBuilds.start(node, config.builderd(), pulls);
+    ImageTagRefresh.start(node, config.builderd(), pulls);
+    node.serve(
+        ImageServiceGrpc.bindService(
+            new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())));
+    node.serve(
+        ErasureServiceGrpc.bindService(new ErasureService(registry, settings, prefetch.fleet())));
+    node.serve(
+        RevocationServiceGrpc.bindService(
+            new RevocationService(registry, assets.recoveryRecords())));
+    ChannelWarming.start(node, prefetch.fleet());
+    return new ForAssets(assets, prefetch);
+  }
+
+  private static TransferSettings transferSettings(NodeConfig config, NodeResources resources) {
+    return new TransferSettings(
+        resources.store(),
+        resources.store()::direct,
+        config.storage().uploadTtl(),
+        Math.toIntExact(config.storage().uploadPartBytes()),
+        new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.garbage().uploadGrace()));
+  }
+
+  private static void startBackups(
+      NodeContext node,
+      NodeResources resources,
+      RaftNode raft,
+      RecoveryRecordWriter recoveryRecords)
+      throws StartException {
+    NodeConfig config = resources.config();
+    BackupSettings options =
+        new BackupSettings(
+            config.cluster().clusterId(),
+            raft.lineage(),
+            ProgramVersion.text(),
+            config.cluster().dataDirectory().resolve("backup"),
+            config.backups().interval(),
+            config.backups().keep());
+
+    try {
+      BackupFeature.start(
+          node,
+          options,
+          BackupSetup.openPlace(config),
+          BackupSetup.inStore(config, resources.stores()::name),
+          raft::copyRegistry,
+          resources.store(),
+          recoveryRecords.ownership(),
+          GarbageFeature.inDoubt(config.garbage(), recoveryRecords),
+          resources.restore());
+    } catch (IOException e) {
+      throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
+    }
+  }
+
+  private static WatchDispatcher startWatches(
+      NodeContext node, RaftNode raft, LogIndexOffset offset) {
+    WatchDispatcher watches =
+        node.closeAtStop(new WatchDispatcher(raft, raft.history(), offset::get, System::nanoTime));
+    node.meters().gauge("assetmanager_watchers", "Open streams of WatchAssets", watches::count);
+    node.servePlain(WatchServiceGrpc.bindService(watches));
+    return watches;
+  }
+
+  private static void startConsole(
+      NodeContext node, NodeResources resources, NodeRaftMember member) {
+    if (resources.config().security().access().console()) {
+      var registry = new RegistryAccess(member.raft(), UnaryResponses.DEFAULT_TIMEOUT, node.io());
+      var lastHour =
+          node.closeAtStop(
+              new RecentMetricSamples(member.raft(), resources.metrics(), node.clock()));
+      NodeConfig config = resources.config();
+      var settings =
+          GetOverviewResponse.newBuilder()
+              .setClusterId(config.cluster().clusterId())
+              .setNodeId(config.cluster().nodeId())
+              .setUndeleteSeconds(config.garbage().undeleteWindow().toSeconds())
+              .setMaxAgeSeconds(config.garbage().maxAge().toSeconds())
+              .setBackupsKept(config.backups().keep())
+              .build();
+      var console = node.closeAtStop(new ConsoleService(settings, registry, lastHour));
+      node.servePlain(ConsoleServiceGrpc.bindService(console));
+    }
+  }
+}

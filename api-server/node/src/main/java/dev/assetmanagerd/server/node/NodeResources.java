@@ -1,0 +1,168 @@
+package dev.assetmanagerd.server.node;
+
+import dev.assetmanagerd.asset.request.AssetSettings;
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.move.Store;
+import dev.assetmanagerd.move.StoreSelector;
+import dev.assetmanagerd.move.SwitchingBlobStore;
+import dev.assetmanagerd.process.LogLevels;
+import dev.assetmanagerd.process.RecentLogBuffer;
+import dev.assetmanagerd.recovery.LostClusterDetector;
+import dev.assetmanagerd.server.daemon.ElasticThreadPool;
+import dev.assetmanagerd.server.health.node.BlobStoreProbe;
+import dev.assetmanagerd.server.health.node.StoreHealth;
+import dev.assetmanagerd.setup.ResourceCloser;
+import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.setup.TlsSetup;
+import dev.assetmanagerd.setup.host.PrepareRootCheck;
+import dev.assetmanagerd.setup.node.BlobStores;
+import dev.assetmanagerd.setup.node.OpenedStore;
+import dev.assetmanagerd.storage.place.FilePlacer;
+import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.telemetry.BlobTimers;
+import dev.assetmanagerd.telemetry.Metrics;
+import dev.assetmanagerd.telemetry.StoreMetrics;
+import dev.assetmanagerd.telemetry.Tracing;
+import dev.assetmanagerd.telemetry.raft.RaftTracing;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+
+/**
+ * What a node opens before it takes part in its cluster. None of it needs Raft.
+ *
+ * @param io for files and the store. Its queue has no limit, but the calls in flight have one
+ */
+record NodeResources(
+    NodeConfig config,
+    TlsSetup security,
+    RecentLogBuffer recentLog,
+    Metrics metrics,
+    StoreSelector stores,
+    SwitchingBlobStore store,
+    Tracing tracing,
+    RaftTracing raftTracing,
+    LogLevels logLevels,
+    FilePlacer placement,
+    StoreHealth storeHealth,
+    LostClusterDetector restore,
+    Executor io) {
+  private static final int IO_THREADS = 64;
+
+  /**
+   * Opens the resources.
+   *
+   * @param parts receives all that must be closed
+   * @throws StartException if one of them cannot be used as configured
+   */
+  static NodeResources open(
+      NodeConfig config, TlsSetup security, RecentLogBuffer recentLog, ResourceCloser parts)
+      throws StartException {
+    Metrics metrics = parts.add(new Metrics());
+    StoreSelector stores = openStores(config, metrics, parts);
+    SwitchingBlobStore store = new SwitchingBlobStore(stores);
+    Tracing tracing = parts.add(Tracing.start(config.tracing()));
+    LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
+    ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
+    copies.start();
+    FilePlacer placement = new FilePlacer(config.prepareRoots(), Clock.systemUTC(), copies);
+    PrepareRootCheck.check(placement, NodeCache.placedFrom(config, store), config.prepare());
+    BlobStoreProbe probe =
+        parts.add(
+            new BlobStoreProbe(new SwitchingBlobStore(stores), stores::hanging, System::nanoTime));
+    security.registerMetrics(metrics);
+
+    metrics
+        .meters()
+        .counter(
+            "assetmanager_trace_spans_lost",
+            "Spans that were made and could not be sent",
+            tracing::lostSpans);
+    metrics.disks(volumes(config));
+    Executor io = parts.add(new ElasticThreadPool("io", IO_THREADS));
+    return new NodeResources(
+        config,
+        security,
+        recentLog,
+        metrics,
+        stores,
+        store,
+        tracing,
+        new RaftTracing(tracing),
+        logLevels,
+        placement,
+        new StoreHealth(store, probe),
+        new LostClusterDetector(),
+        io);
+  }
+
+  private static StoreSelector openStores(NodeConfig config, Metrics metrics, ResourceCloser parts)
+      throws StartException {
+    Map<String, BlobTimers> timers = new HashMap<>();
+    List<Store> stores = new ArrayList<>();
+    List<StartException> failures = new ArrayList<>();
+    for (NodeConfig each :
+        Stream.concat(Stream.of(config), config.withNextStore().stream()).toList()) {
+      try {
+        OpenedStore store = parts.add(BlobStores.open(each));
+        if (stores.isEmpty()) {
+          store.steps().ifPresent(steps -> StoreMetrics.bind(steps, metrics.meters()));
+        }
+        stores.add(measured(store, each, metrics, timers));
+      } catch (StartException e) {
+        failures.add(
+            each.equals(config)
+                ? e
+                : new StartException(StorageOptions.NEXT_STORE_FILE + ": " + e.getMessage(), e));
+      }
+    }
+    if (stores.isEmpty()) {
+      throw failures.get(0);
+    }
+    if (failures.isEmpty()) {
+      return new StoreSelector(stores.get(0), stores.stream().skip(1).findAny());
+    }
+    boolean isNext = !stores.get(0).name().equals(StorageOptions.name(config.values()));
+    return StoreSelector.withOneAway(
+        stores.get(0), isNext, String.valueOf(failures.get(0).getMessage()));
+  }
+
+  private static Store measured(
+      OpenedStore store, NodeConfig config, Metrics metrics, Map<String, BlobTimers> byKind) {
+    BlobTimers timers =
+        byKind.computeIfAbsent(
+            config.storage().kind().name().toLowerCase(Locale.ROOT),
+            kind -> metrics.blobs(kind, store.retries()));
+    AssetSettings assets = config.storage().assets();
+    return new Store(
+        StorageOptions.name(config.values()),
+        assets.backend(),
+        assets.maxBytes(),
+        timers.measured(store.blobs()),
+        timers.measured(store.parts()),
+        store.direct(),
+        store::hanging);
+  }
+
+  /** The directories by their content. Several may be on one file system. */
+  private static Map<String, Path> volumes(NodeConfig config) {
+    Map<String, Path> volumes = new LinkedHashMap<>();
+    volumes.put("data", config.cluster().dataDirectory());
+    config.storage().root().ifPresent(root -> volumes.put("blobs", root));
+    Path cache = config.storage().cache().directory();
+    if (Files.isDirectory(cache)) { // missing if all blobs are files on this host
+      volumes.put("cache", cache);
+    }
+    config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
+    return volumes;
+  }
+}

@@ -1,0 +1,179 @@
+package dev.assetmanagerd.setup.node;
+
+import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedBlobStore;
+import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
+import dev.assetmanagerd.storage.nfs.Mount;
+import dev.assetmanagerd.storage.nfs.MountCheck;
+import dev.assetmanagerd.storage.s3.S3BlobStore;
+import dev.assetmanagerd.storage.s3.S3Options;
+import dev.assetmanagerd.storage.stream.ParallelRequests;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens the blob store that the configuration describes. */
+public final class BlobStores {
+
+  private static final long MIN_BYTES_PER_SECOND = 64 * 1024;
+
+  private static final Logger log = LoggerFactory.getLogger(BlobStores.class);
+
+  private BlobStores() {}
+
+  /**
+   * Opens the store for the node, and deletes leftovers of its uploads. No other process may do so.
+   */
+  public static OpenedStore open(NodeConfig config) throws StartException {
+    return switch (config.storage().kind()) {
+      case LOCAL, NFS -> openDirectory(config, BlobStores::openForNode);
+      case S3 -> openBucket(config);
+    };
+  }
+
+  /**
+   * Opens the store for a process that may run beside the node. This changes nothing in the store.
+   */
+  public static OpenedStore openForReading(NodeConfig config) throws StartException {
+    return switch (config.storage().kind()) {
+      case LOCAL, NFS ->
+          openDirectory(
+              config,
+              node ->
+                  SharedDirectoryBlobStore.openForReading(root(node), nodeId(node), owner(node)));
+      case S3 -> opened(S3BlobStore.openForReading(bucketOptions(config)));
+    };
+  }
+
+  /** How a directory of blobs is opened. */
+  private interface Opening {
+    SharedDirectoryBlobStore open(NodeConfig config) throws IOException;
+  }
+
+  private static SharedDirectoryBlobStore openForNode(NodeConfig config) throws IOException {
+    Optional<String> owner = owner(config);
+    return owner.isPresent()
+        ? SharedDirectoryBlobStore.open(root(config), nodeId(config), owner.get())
+        : SharedDirectoryBlobStore.open(root(config), nodeId(config));
+  }
+
+  /** The cluster to which the directory must belong. Only shared directories are marked. */
+  public static Optional<String> owner(NodeConfig config) {
+    return config.storage().kind() == StorageKind.NFS
+        ? Optional.of(config.cluster().clusterId())
+        : Optional.empty();
+  }
+
+  /** Local directories get timeouts, too: they may be on a cluster file system that can hang. */
+  private static OpenedStore openDirectory(NodeConfig config, Opening opening)
+      throws StartException {
+    Path root = root(config);
+    TimeLimitedIoRunner steps =
+        new TimeLimitedIoRunner(
+            "blob directory " + root,
+            config.storage().threads(),
+            config.storage().timeout(),
+            System::nanoTime);
+    try {
+      if (config.storage().kind() == StorageKind.NFS) {
+        checkMount(config, root, steps);
+      }
+      SharedDirectoryBlobStore store = steps.run("open it", () -> opening.open(config));
+      TimeLimitedBlobStore bounded = new TimeLimitedBlobStore(store, store.parts(), steps);
+      return new OpenedStore(
+          bounded, bounded.parts(), Optional.empty(), Optional.of(steps), () -> 0, steps::close);
+    } catch (IOException e) {
+      steps.close();
+      throw new StartException(describeRoot(config) + ": " + reason(e), e);
+    } catch (StartException e) {
+      steps.close();
+      throw e;
+    }
+  }
+
+  private static void checkMount(NodeConfig config, Path root, TimeLimitedIoRunner steps)
+      throws IOException, StartException {
+    String name = describeRoot(config);
+    Mount mount = steps.run("find its mount", () -> MountCheck.of(root));
+    if (config.storage().requireMount() && !mount.isNfs()) {
+      throw new StartException(
+          "%s has to be on an NFS mount and is on a %s; mount it, or set %s=false"
+              .formatted(name, mount.description(), StorageOptions.NFS_REQUIRE_MOUNT));
+    }
+    log.info("{} is on a {}", name, mount.description());
+    MountCheck.doubts(mount).forEach(doubt -> log.warn("{}: {}", name, doubt));
+  }
+
+  private static String describeRoot(NodeConfig config) {
+    return config.values().describe(StorageOptions.root(config.values()).orElseThrow());
+  }
+
+  private static Path root(NodeConfig config) {
+    return config.storage().root().orElseThrow();
+  }
+
+  private static String nodeId(NodeConfig config) {
+    return config.cluster().nodeId();
+  }
+
+  private static String reason(IOException e) {
+    String message = e.getMessage();
+    return e.getClass() == IOException.class || e instanceof BlobStoreUnavailableException
+        ? String.valueOf(message)
+        : e.toString();
+  }
+
+  private static OpenedStore openBucket(NodeConfig config) throws StartException {
+    try {
+      return opened(S3BlobStore.open(bucketOptions(config)));
+    } catch (BlobStoreUnavailableException e) {
+      throw new StartException(
+          e.getMessage()
+              + "; see UNKEY_ASSETMANAGERD_S3_BUCKET, _S3_ENDPOINT, _S3_REGION, _S3_ACCESS_KEY_ID",
+          e);
+    }
+  }
+
+  private static OpenedStore opened(S3BlobStore store) {
+    return new OpenedStore(
+        store,
+        store.parts(),
+        Optional.of(store.directUploads()),
+        Optional.empty(),
+        store::retries,
+        store::close);
+  }
+
+  private static S3Options bucketOptions(NodeConfig config) {
+    NodeConfig.S3 s3 = config.storage().s3();
+    return options(config, s3.bucket().orElseThrow(), s3.prefix());
+  }
+
+  /** Options for a bucket of blobs or backups. */
+  public static S3Options options(NodeConfig config, String bucket, String prefix) {
+    NodeConfig.S3 s3 = config.storage().s3();
+    return new S3Options(
+        bucket,
+        s3.region(),
+        s3.endpoint(),
+        s3.pathStyle(),
+        prefix.isEmpty() ? "" : prefix + "/",
+        s3.credentials(),
+        s3.checksums(),
+        s3.chunkedEncoding(),
+        s3.partBytes(),
+        ParallelRequests.PER_TRANSFER,
+        config.storage().timeout(),
+        MIN_BYTES_PER_SECOND,
+        config.storage().cache().directory().resolve("spool"),
+        config.cluster().nodeId(),
+        s3.encryption());
+  }
+}

@@ -1,0 +1,197 @@
+package dev.assetmanagerd.watch;
+
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.raft.ChangeHistory.Position;
+import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
+import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
+import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/** Serves WatchAssets. One thread sends to all watchers, and waits for none. Thread-safe. */
+public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, AutoCloseable {
+  /** Each agent is a watcher. */
+  private static final int WATCHERS_MAX = 4096;
+
+  /** Changes within this time share a response. */
+  private static final long DISPATCH_MILLIS = 20;
+
+  /** A node that is cut off must not let its watchers believe that nothing happens. */
+  private static final Duration STALE_MAX = Duration.ofSeconds(5);
+
+  /** After a step of its wall clock, a node seems stale until the next heartbeat. */
+  private static final Duration GRACE = Duration.ofSeconds(1);
+
+  private static final String STOPPING = "this node is stopping";
+
+  private final ReplicatedRegistry registry;
+  private final ChangeHistory history;
+  private final Supplier<OptionalLong> offset;
+  private final LongSupplier nanoClock;
+  private final ScheduledExecutorService thread = Threads.timer("watch");
+  private final Queue<Watcher> watchers = new ConcurrentLinkedQueue<>();
+  private long freshNanos;
+  private boolean turning;
+  private boolean closed;
+
+  /**
+   * @param offset what positions add to log indexes; see {@link
+   *     dev.assetmanagerd.raft.LogIndexOffset}
+   */
+  public WatchDispatcher(
+      ReplicatedRegistry registry,
+      ChangeHistory history,
+      Supplier<OptionalLong> offset,
+      LongSupplier nanoClock) {
+    this.offset = offset;
+    this.registry = registry;
+    this.history = history;
+    this.nanoClock = nanoClock;
+  }
+
+  @Override
+  public void watchAssets(
+      WatchAssetsRequest request, StreamObserver<WatchAssetsResponse> response) {
+    var stream = (ServerCallStreamObserver<WatchAssetsResponse>) response;
+    stream.setOnCancelHandler(() -> {});
+
+    try {
+      ChangeFilter filter = ChangeFilter.of(request);
+      Optional<Position> after = Position.parse(request.getAfter());
+      if (after.isEmpty() && !request.getAfter().isEmpty()) {
+        throw ApiErrors.invalid(
+            "after", request.getAfter(), "is not a position, such as 120 or 120.3");
+      }
+      Deadline deadline = Deadline.after(STALE_MAX.toMillis(), TimeUnit.MILLISECONDS);
+      CompletableFuture<Watcher> added =
+          registry
+              .awaitLinearizable(deadline)
+              .thenCompose(fresh -> awaitOffset(deadline))
+              .thenApply(known -> add(stream, filter, after, known))
+              .whenComplete(
+                  (watcher, failure) -> {
+                    if (failure != null) {
+                      stream.onError(ApiErrors.of(failure));
+                    }
+                  });
+      stream.setOnReadyHandler(
+          () -> {
+            var unused = added.thenAccept(this::catchUp);
+          });
+    } catch (StatusRuntimeException e) {
+      stream.onError(e);
+    }
+  }
+
+  private CompletableFuture<Long> awaitOffset(Deadline deadline) {
+    OptionalLong known = offset.get();
+    if (known.isPresent()) {
+      return CompletableFuture.completedFuture(known.getAsLong());
+    }
+    if (deadline.isExpired()) {
+      throw ApiErrors.unavailable("the restored cluster is still starting; try again");
+    }
+    return CompletableFuture.completedFuture(deadline)
+        .thenComposeAsync(
+            this::awaitOffset,
+            CompletableFuture.delayedExecutor(DISPATCH_MILLIS, TimeUnit.MILLISECONDS));
+  }
+
+  private synchronized Watcher add(
+      ServerCallStreamObserver<WatchAssetsResponse> stream,
+      ChangeFilter filter,
+      Optional<Position> asked,
+      long offset) {
+    if (closed) {
+      throw ApiErrors.unavailable(STOPPING);
+    }
+    Position after = asked.map(position -> position.plus(-offset)).orElseGet(history::end);
+    if (after.index() > history.end().index() || (offset > 0 && after.index() < 0)) {
+      throw ApiErrors.outOfRange(
+          "after: %s is not a position of this cluster, whose log ends at %s; after a restore, start a new watch without a position and list the assets again"
+              .formatted(after.plus(offset), history.end().plus(offset)));
+    }
+    if (watchers.size() >= WATCHERS_MAX) {
+      throw ApiErrors.resourceExhausted(
+          "this node has "
+              + WATCHERS_MAX
+              + " watchers already, which is the limit; try another node");
+    }
+    Watcher watcher = new Watcher(stream, filter, after, offset, nanoClock.getAsLong());
+    watchers.add(watcher);
+    if (!turning) {
+      turning = true;
+      freshNanos = nanoClock.getAsLong();
+      thread.execute(this::dispatch);
+    }
+    return watcher;
+  }
+
+  /** Pages are small, so a watcher that is behind gets the next one without waiting for a turn. */
+  private synchronized void catchUp(Watcher watcher) {
+    if (!closed) {
+      thread.execute(
+          () -> {
+            if (watcher.isBehind() && !watcher.send(history, nanoClock.getAsLong())) {
+              watchers.remove(watcher);
+            }
+          });
+    }
+  }
+
+  private void dispatch() {
+    try {
+      if (registry.staleness().compareTo(STALE_MAX) <= 0) {
+        freshNanos = nanoClock.getAsLong();
+      } else if (nanoClock.getAsLong() - freshNanos > GRACE.toNanos()) {
+        endAll("this node has lost contact with the leader");
+      }
+      watchers.removeIf(watcher -> !watcher.send(history, nanoClock.getAsLong()));
+    } finally {
+      dispatchAgain();
+    }
+  }
+
+  private synchronized void dispatchAgain() {
+    turning = !closed && !watchers.isEmpty();
+    if (turning) {
+      var unused = thread.schedule(this::dispatch, DISPATCH_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void endAll(String why) {
+    for (Watcher watcher = watchers.poll(); watcher != null; watcher = watchers.poll()) {
+      watcher.end(ApiErrors::unavailable, why);
+    }
+  }
+
+  /** The number of open streams. */
+  public int count() {
+    return watchers.size();
+  }
+
+  /** Ends all streams, which would otherwise delay the node's stop. */
+  @Override
+  public synchronized void close() {
+    if (!closed) {
+      closed = true;
+      thread.execute(() -> endAll(STOPPING));
+      thread.shutdown();
+    }
+  }
+}

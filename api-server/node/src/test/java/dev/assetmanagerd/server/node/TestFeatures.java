@@ -1,0 +1,72 @@
+package dev.assetmanagerd.server.node;
+
+import dev.assetmanagerd.asset.AccessTimeTracker;
+import dev.assetmanagerd.cluster.peer.NodeConnections;
+import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.host.prepare.PrepareCounters;
+import dev.assetmanagerd.leader.JobSteps;
+import dev.assetmanagerd.raft.LeadershipListener;
+import dev.assetmanagerd.tls.ConnectionSecurity;
+import io.grpc.ServerServiceDefinition;
+import java.io.IOException;
+import java.util.List;
+
+/** The features of a node that need no Raft node. */
+public final class TestFeatures implements AutoCloseable {
+  private final TestContext context;
+  private final AssetFeature assets;
+
+  TestFeatures(TestContext context, AssetFeature.Inputs inputs) {
+    this.context = context;
+    NodeConnections links = new NodeConnections(List.of(), ConnectionSecurity.PLAIN);
+    this.assets = NodeFeatures.startForAssets(context.node, inputs, links).assets();
+  }
+
+  public List<ServerServiceDefinition> services() {
+    return context.node.services();
+  }
+
+  public LeadershipListener leadershipListener() {
+    return context.leader;
+  }
+
+  public void runLeaderJobs() {
+    JobSteps.runAll(context.leader);
+  }
+
+  /** See {@link TestContext#metric}. */
+  public long metric(String name, String... tags) {
+    return context.metric(name, tags);
+  }
+
+  public PrepareCounters prepareCounters() {
+    return assets.preparation().counters();
+  }
+
+  public int runningUploads() {
+    return assets.transfers().runningUploads();
+  }
+
+  public int runningDownloads() {
+    return assets.transfers().runningDownloads();
+  }
+
+  /** The leader would do this in the background, while a test looks at the store's files. */
+  void markStore(long term) {
+    try {
+      assets.recoveryRecords().ownership().look();
+      assets.recoveryRecords().reconciler().run(term); // also writes the log position
+    } catch (IOException e) {
+      // The test has asked for a store that fails.
+    }
+  }
+
+  AccessTimeTracker access() {
+    return assets.access();
+  }
+
+  @Override
+  public void close() {
+    context.close();
+  }
+}

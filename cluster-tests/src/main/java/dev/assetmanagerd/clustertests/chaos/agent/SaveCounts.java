@@ -1,0 +1,67 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import com.google.common.base.Ascii;
+import com.google.common.collect.Multiset;
+import com.google.common.collect.Streams;
+import com.google.common.collect.TreeMultiset;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Counts the accepted pauses, and how each kind of event has ended. Thread-safe. */
+final class SaveCounts {
+  private static final String NEXT_DIFF = "the next diff";
+
+  private final Map<String, Multiset<String>> outcomes = new TreeMap<>();
+  private int pauses;
+  private boolean anyDiffStopped;
+
+  synchronized void countPause() {
+    pauses++;
+  }
+
+  synchronized int pauses() {
+    return pauses;
+  }
+
+  void count(Enum<?> kind, Answer answer) {
+    add(nameOf(kind), answer.word());
+  }
+
+  void count(Enum<?> kind) {
+    add(nameOf(kind), "done");
+  }
+
+  /** Counts a careful diff that follows a mistake or damage. */
+  synchronized void countNextDiff(Answer answer) {
+    anyDiffStopped |= !answer.isClean();
+    add(NEXT_DIFF, answer.word());
+  }
+
+  private synchronized void add(String kind, String outcome) {
+    outcomes.computeIfAbsent(kind, unused -> TreeMultiset.create()).add(outcome);
+  }
+
+  /** Returns the cases that the run has not had, and so proves nothing about. */
+  synchronized List<String> missing(Iterable<? extends Enum<?>> kinds) {
+    return Stream.concat(
+            Streams.stream(kinds)
+                .map(SaveCounts::nameOf)
+                .filter(kind -> !outcomes.containsKey(kind)),
+            anyDiffStopped ? Stream.empty() : Stream.of("a diff that lacks pages"))
+        .toList();
+  }
+
+  private static String nameOf(Enum<?> kind) {
+    return Ascii.toLowerCase(kind.name()).replace('_', ' ');
+  }
+
+  /** Returns a line for each kind. */
+  synchronized String table() {
+    return outcomes.entrySet().stream()
+        .map(kind -> "%n  %-18s %s".formatted(kind.getKey(), kind.getValue()))
+        .collect(Collectors.joining());
+  }
+}

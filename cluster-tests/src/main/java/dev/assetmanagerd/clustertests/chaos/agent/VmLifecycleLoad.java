@@ -1,0 +1,275 @@
+package dev.assetmanagerd.clustertests.chaos.agent;
+
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.hash.Hashing;
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
+import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.protobuf.Message;
+import dev.assetmanagerd.api.v1.AcquireAssetRequest;
+import dev.assetmanagerd.api.v1.AcquireAssetResponse;
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.BuildOptions;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.QueryAssetsRequest;
+import dev.assetmanagerd.api.v1.QueryAssetsResponse;
+import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
+import dev.assetmanagerd.base.Await;
+import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Answer;
+import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Failure;
+import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.LongAccumulator;
+import java.util.concurrent.atomic.LongAdder;
+
+/** Runs whole VM lives for one scenario, and records what goes wrong. One thread controls it. */
+final class VmLifecycleLoad {
+  static final Map<String, String> IMAGE_LABELS = Map.of("docker_image", "example/app:1");
+
+  private static final Duration INTERVAL = Duration.ofMillis(300);
+  private static final Duration BOOT = Duration.ofMillis(200);
+  private static final Duration UPTIME = Duration.ofMillis(400);
+  private static final Duration WAIT_MAX = Duration.ofMinutes(3);
+  private static final int SOME = 5;
+  private static final int CROWD = 12;
+
+  /** Without a limit, a slow machine would get slower with each VM that waits. */
+  private static final int AT_ONCE_MAX = 24;
+
+  final Queue<Failure> failures = new ConcurrentLinkedQueue<>();
+
+  /** Wrong bytes and wrong answers. */
+  final Queue<String> wrong = new ConcurrentLinkedQueue<>();
+
+  private final MetaldClient client;
+  private final VmLeases leases;
+  private final Path jails;
+  private final Map<String, String> checksums;
+  private final List<Thread> lives = new CopyOnWriteArrayList<>();
+  private final ScheduledExecutorService timer = Threads.timer("new-vms");
+  private final LongAdder calls = new LongAdder();
+  private final LongAdder replayed = new LongAdder();
+  private final LongAdder offline = new LongAdder();
+  private final LongAccumulator slowestNanos = new LongAccumulator(Math::max, 0);
+  private volatile CountDownLatch acquired = new CountDownLatch(1);
+
+  /**
+   * @param checksums of the kernel and the root file system, by their ids
+   */
+  VmLifecycleLoad(MetaldClient client, VmLeases leases, Path jails, Map<String, String> checksums) {
+    this.client = client;
+    this.leases = leases;
+    this.jails = jails;
+    this.checksums = checksums;
+  }
+
+  /** Creates a few VMs a second, until {@link #finish}. */
+  void begin(MachineSlowdown pace) {
+    Threads.repeat(timer, Duration.ZERO, pace.stretch(INTERVAL), this::create);
+  }
+
+  private void create() {
+    if (lives.stream().filter(Thread::isAlive).count() < AT_ONCE_MAX) {
+      live(() -> pause(BOOT));
+    }
+  }
+
+  /** Waits until all VMs that exist and some new ones have ended, well or not. */
+  void awaitSome() {
+    int count = lives.size() + SOME;
+    await("VMs come and go")
+        .atMost(WAIT_MAX)
+        .until(
+            () -> lives.size() >= count && lives.stream().limit(count).noneMatch(Thread::isAlive));
+  }
+
+  /**
+   * Lets many VMs acquire at once, and returns at the first answer. A fault at that moment is
+   * likely to lose the answer to a lease that was granted.
+   */
+  void crowd() {
+    CountDownLatch booted = new CountDownLatch(CROWD);
+    CountDownLatch go = new CountDownLatch(1);
+    for (int i = 0; i < CROWD; i++) {
+      live(
+          () -> {
+            booted.countDown();
+            Await.opens(go, WAIT_MAX);
+          });
+    }
+    Await.opens(booted, Duration.ofSeconds(30)); // a VM whose start fails does not boot
+    acquired = new CountDownLatch(1);
+    go.countDown();
+    Await.opens(acquired, Duration.ofSeconds(30));
+  }
+
+  /** Creates no more VMs, and waits for the end of all. */
+  void finish() {
+    Threads.stop(timer);
+    await("all VMs end").atMost(WAIT_MAX).until(() -> lives.stream().noneMatch(Thread::isAlive));
+  }
+
+  private void live(Runnable boot) {
+    lives.add(
+        Threads.start(
+            "vm",
+            () -> {
+              try {
+                String vm = "vm-" + UUID.randomUUID();
+                List<String> ids = List.of(firstMatch(queryKernel()), firstMatch(queryImage()));
+                var unused = prepare(vm, ids);
+                boot.run();
+                List<String> held = new ArrayList<>();
+                for (String id : ids) {
+                  acquire(vm, id).ifPresent(held::add);
+                }
+                pause(UPTIME);
+                held.forEach(this::release);
+              } catch (Failure e) {
+                failures.add(e);
+              } catch (IOException | RuntimeException e) {
+                wrong.add(e.toString());
+              }
+            }));
+  }
+
+  static void pause(Duration time) {
+    Uninterruptibles.sleepUninterruptibly(time);
+  }
+
+  /** Returns the calls that a VM waits for, to be made one by one. */
+  List<Callable<Answer>> startPath() {
+    return List.of(
+        this::queryKernel,
+        this::queryImage,
+        () -> prepare("vm-" + UUID.randomUUID(), List.copyOf(checksums.keySet())));
+  }
+
+  private Answer queryKernel() throws IOException {
+    return query(AssetType.ASSET_TYPE_KERNEL, Map.of());
+  }
+
+  private Answer queryImage() throws IOException {
+    return query(AssetType.ASSET_TYPE_ROOTFS, IMAGE_LABELS);
+  }
+
+  private Answer query(AssetType type, Map<String, String> labels) throws IOException {
+    Answer answer =
+        call(
+            "QueryAssets",
+            QueryAssetsRequest.newBuilder()
+                .setType(type)
+                .putAllLabelSelector(labels)
+                .setBuildOptions(
+                    BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true))
+                .build());
+    List<Asset> found = QueryAssetsResponse.parseFrom(answer.body()).getAssetsList();
+    if (found.size() != 1 || found.get(0).getType() != type) {
+      wrong.add("a query for " + type + " finds " + found);
+    }
+    return answer;
+  }
+
+  private static String firstMatch(Answer query) throws IOException {
+    return QueryAssetsResponse.parseFrom(query.body()).getAssets(0).getId();
+  }
+
+  Answer prepare(String vm, List<String> ids) throws IOException {
+    Path root = Files.createDirectories(jails.resolve(vm));
+    Answer answer =
+        call(
+            "PrepareAssets",
+            PrepareAssetsRequest.newBuilder()
+                .addAllAssetIds(ids)
+                .setTargetPath(root.toString())
+                .setPreparedFor(vm)
+                .build());
+    PrepareAssetsResponse files = PrepareAssetsResponse.parseFrom(answer.body());
+    for (String id : ids) {
+      Path file = Path.of(files.getAssetPathsOrThrow(id));
+      String checksum = MoreFiles.asByteSource(file).hash(Hashing.sha256()).toString();
+      if (!file.startsWith(root) || !checksum.equals(checksums.get(id))) {
+        wrong.add("%s is not the file of %s; its checksum is %s".formatted(file, id, checksum));
+      }
+    }
+    MoreFiles.deleteRecursively(root, RecursiveDeleteOption.ALLOW_INSECURE);
+    return answer;
+  }
+
+  /** metald only logs a failure of this call, and of the release. */
+  Optional<String> acquire(String vm, String id) throws IOException {
+    AcquireAssetRequest request =
+        AcquireAssetRequest.newBuilder()
+            .setAssetId(id)
+            .setAcquiredBy(vm)
+            .setTtlSeconds(Duration.ofDays(1).toSeconds())
+            .build();
+    try {
+      return Optional.of(
+          AcquireAssetResponse.parseFrom(call("AcquireAsset", request).body()).getLeaseId());
+    } catch (Failure e) {
+      failures.add(e);
+      if (!e.says("nothing was changed")) {
+        leases.acquireHasUnknownOutcome(vm, id);
+      }
+      return Optional.empty();
+    } finally {
+      acquired.countDown();
+    }
+  }
+
+  void release(String lease) {
+    try {
+      var unused = call("ReleaseAsset", ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
+    } catch (Failure e) {
+      failures.add(e);
+      leases.releaseFailed(lease);
+    }
+  }
+
+  private Answer call(String method, Message request) throws Failure {
+    calls.increment();
+    long begin = System.nanoTime();
+    Answer answer = client.call(method, request);
+    slowestNanos.accumulate(System.nanoTime() - begin);
+    answer.headers().firstValue("assetmanager-replayed").ifPresent(any -> replayed.increment());
+    answer.headers().firstValue("assetmanager-offline").ifPresent(any -> offline.increment());
+    return answer;
+  }
+
+  /** Adds the counts and the wrong results of another host. */
+  void include(VmLifecycleLoad other) {
+    calls.add(other.calls.sum());
+    replayed.add(other.replayed.sum());
+    offline.add(other.offline.sum());
+    wrong.addAll(other.wrong);
+  }
+
+  String figures() {
+    return "%d calls, %d failed, %d replayed, %d offline, slowest %d ms"
+        .formatted(
+            calls.sum(),
+            failures.size(),
+            replayed.sum(),
+            offline.sum(),
+            slowestNanos.get() / 1_000_000);
+  }
+}

@@ -1,0 +1,222 @@
+package dev.assetmanagerd.raft;
+
+import static dev.assetmanagerd.raft.ClusterUnavailableException.stopping;
+
+import dev.assetmanagerd.raft.ratis.EarlyElection;
+import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+
+/**
+ * Finds read indexes on the leader. A replica that has applied a read index sees every write that
+ * was acknowledged, and every value that was read, before the request.
+ *
+ * <p>The read index is the commit index, if no other node leads. Two proofs of that are accepted:
+ *
+ * <ul>
+ *   <li>A majority accepted an append or heartbeat that was made after the request.
+ *   <li>A majority accepted one that was made within the lease. Voters refuse a pre-vote for {@code
+ *       timeout.min} after they heard a leader, and the lease is shorter. This does not hold while
+ *       leadership is being transferred, because voters do not refuse then. It also needs an
+ *       election timeout of unbroken contact, because a candidate may have collected pre-votes
+ *       before.
+ * </ul>
+ *
+ * <p>The lease is measured by the {@link LeaderLeaseClock} from the making of the message, so
+ * pauses, suspended machines and wrong wall clocks do no harm. A hypervisor that stops both clocks
+ * does.
+ *
+ * <p>For Ratis's own linearizable reads, see {@link LeadershipEvidence}.
+ *
+ * <p>Thread-safe.
+ */
+final class LeaderReadIndex {
+  /** A read that waits for a majority to confirm the leader, because the lease did not cover it. */
+  private record Waiter(long askedNanos, CompletableFuture<Long> index) {}
+
+  /** Length of the lease, as a part of timeout.min. An {@link EarlyElection} has to wait it out. */
+  private static final double LEASE_RATIO = 0.36;
+
+  /**
+   * Caps the election timeout that the lease is based on at its default. While a longer timeout is
+   * being rolled out, some voters still use the default, and the leader cannot tell.
+   */
+  private static final Duration TIMEOUT_TRUSTED_MAX = Duration.ofSeconds(1);
+
+  private static final int WAITERS_MAX = 65_536;
+
+  private final RaftView raft;
+  private final LeadershipEvidence evidence;
+  private final Executor executor;
+  private final long leaseNanos;
+  private final long settleNanos;
+  private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
+  private boolean closed;
+  private volatile boolean leaseSuspended;
+
+  LeaderReadIndex(
+      RaftView raft,
+      LeadershipEvidence evidence,
+      Executor executor,
+      long leaseNanos,
+      long settleNanos) {
+    this.raft = raft;
+    this.evidence = evidence;
+    this.executor = executor;
+    this.leaseNanos = leaseNanos;
+    this.settleNanos = settleNanos;
+  }
+
+  /** Length of the lease for this node's {@code timeout.min}. */
+  static long leaseNanos(Duration electionTimeoutMin) {
+    long trusted = Math.min(electionTimeoutMin.toNanos(), TIMEOUT_TRUSTED_MAX.toNanos());
+    return (long) (trusted * LEASE_RATIO);
+  }
+
+  /**
+   * Requests a read index. A caller that stops waiting completes the future itself. Fails with
+   * {@link NotLeaderException} if this node does not lead, or stops leading.
+   */
+  CompletableFuture<Long> readIndex() {
+    long askedNanos = evidence.nanos();
+    if (!raft.leading()) {
+      return CompletableFuture.failedFuture(new NotLeaderException(raft.leaderId()));
+    }
+    long index = readIndexByLease();
+    return index >= 0
+        ? CompletableFuture.completedFuture(index)
+        : ask(new Waiter(askedNanos, new CompletableFuture<>()));
+  }
+
+  /** Returns a read index proven by the lease; -1 if the followers have to be asked. */
+  long readIndexByLease() {
+    long now = evidence.nanos();
+    return leaseSuspended ? -1 : confirmed(now - leaseNanos, now - settleNanos);
+  }
+
+  /** Sends heartbeats, because those of Ratis are further apart than the lease is long. */
+  void renewLease() {
+    if (raft.leading()) {
+      evidence.triggerHeartbeats();
+    }
+  }
+
+  /** Turns the lease off while leadership is being transferred. */
+  void suspendLease(boolean suspended) {
+    leaseSuspended = suspended;
+  }
+
+  /**
+   * As {@link #readIndex()}, for a follower. Also tells the followers that the index is committed,
+   * because the follower waits until it has applied it.
+   */
+  CompletableFuture<Long> readIndexForFollower() {
+    return readIndex()
+        .thenApply(
+            index -> {
+              evidence.announceCommit(index);
+              return index;
+            });
+  }
+
+  /** Fails all present and future requests. */
+  void close() {
+    List<Waiter> left;
+    synchronized (waiters) {
+      closed = true;
+      left = List.copyOf(waiters);
+      waiters.clear();
+    }
+    left.forEach(waiter -> waiter.index().completeExceptionally(stopping()));
+  }
+
+  /**
+   * Returns an upper bound of the time since a majority confirmed this leader: 0 within the lease,
+   * -1 if there is none. On a slow network, answers take longer than the lease lasts.
+   */
+  long nanosSinceConfirmed() {
+    if (acceptedWithin(leaseNanos)) {
+      return 0;
+    }
+    for (long age = 2 * leaseNanos; age > 0 && age < 2 * settleNanos; age *= 2) {
+      if (acceptedWithin(age)) {
+        return age;
+      }
+    }
+    return -1;
+  }
+
+  private boolean acceptedWithin(long nanos) {
+    return raft.leading()
+        && evidence.majoritySince(raft.members(), raft.selfId(), evidence.nanos() - nanos);
+  }
+
+  private CompletableFuture<Long> ask(Waiter waiter) {
+    synchronized (waiters) {
+      if (closed) {
+        return CompletableFuture.failedFuture(stopping());
+      }
+      if (waiters.size() >= WAITERS_MAX) {
+        return CompletableFuture.failedFuture(
+            new ClusterUnavailableException(
+                ClusterUnavailableException.Reason.OVERLOADED,
+                false,
+                WAITERS_MAX + " reads wait for proof of leadership"));
+      }
+      waiters.add(waiter);
+    }
+    evidence.triggerHeartbeats();
+    // A majority may have answered between the first check and the queueing.
+    evaluate();
+    return waiter.index();
+  }
+
+  /** Call this when a follower has accepted a message, and when this node's role changes. */
+  void evaluate() {
+    List<Runnable> completions = new ArrayList<>();
+    synchronized (waiters) {
+      Iterator<Waiter> all = waiters.iterator();
+      while (all.hasNext()) {
+        Waiter waiter = all.next();
+        if (waiter.index().isDone()) {
+          all.remove();
+        } else if (!raft.leading()) {
+          all.remove();
+          var failure = new NotLeaderException(raft.leaderId());
+          completions.add(() -> waiter.index().completeExceptionally(failure));
+        } else {
+          long index = confirmed(waiter.askedNanos(), Long.MAX_VALUE);
+          if (index < 0) {
+            evidence.triggerHeartbeatsBefore(waiter.askedNanos());
+            break; // the remaining reads started later, so they are not confirmed either
+          }
+          all.remove();
+          completions.add(() -> waiter.index().complete(index));
+        }
+      }
+    }
+    if (!completions.isEmpty()) {
+      executor.execute(() -> completions.forEach(Runnable::run));
+    }
+  }
+
+  /** The commit index if a majority confirms this leader; otherwise -1. */
+  private long confirmed(long sinceNanos, long unbrokenNanos) {
+    long term = raft.term();
+    if (!raft.leadingReady()) {
+      return -1;
+    }
+    long index = raft.commitIndex();
+    boolean majority =
+        unbrokenNanos == Long.MAX_VALUE
+            ? evidence.majoritySince(raft.members(), raft.selfId(), sinceNanos)
+            : evidence.majorityUnbroken(raft.members(), raft.selfId(), sinceNanos, unbrokenNanos);
+    // This node must have led in one term throughout, because the evidence is of that term.
+    return majority && raft.leading() && raft.term() == term ? index : -1;
+  }
+}

@@ -1,0 +1,88 @@
+package dev.assetmanagerd.raft;
+
+import dev.assetmanagerd.base.Threads;
+import java.time.Duration;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Calls the {@link LeadershipListener}, in order, on one thread of its own.
+ *
+ * <p>Ratis reports a leader as ready while entries of earlier terms may still wait to be applied.
+ * The listener is called after they are applied.
+ */
+final class LeadershipNotifier implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(LeadershipNotifier.class);
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
+
+  private final RaftView raft;
+  private final AppliedIndex applied;
+  private final LeadershipListener listener;
+  private final ExecutorService thread =
+      Executors.newSingleThreadExecutor(Threads.named("raft-leadership"));
+
+  /** Whether the listener believes that this node leads. Used only on the listener's thread. */
+  private boolean notified;
+
+  LeadershipNotifier(RaftView raft, AppliedIndex applied, LeadershipListener listener) {
+    this.raft = raft;
+    this.applied = applied;
+    this.listener = listener;
+  }
+
+  void ready() {
+    long term = raft.term();
+    var unused = applied.await(raft.commitIndex()).thenRun(() -> submit(() -> notifyReady(term)));
+  }
+
+  void lost() {
+    submit(this::notifyLost);
+  }
+
+  private void notifyReady(long term) {
+    if (notified || !raft.leadingReady() || raft.term() != term) {
+      return;
+    }
+    notified = true;
+    LOG.info("{} leads in term {}", raft.self(), term);
+    try {
+      listener.onLeaderReady(term);
+    } catch (RuntimeException e) {
+      LOG.error("starting leader jobs failed", e);
+    }
+  }
+
+  private void notifyLost() {
+    if (!notified) {
+      return;
+    }
+    notified = false;
+    LOG.info("{} is no longer the leader", raft.self());
+    try {
+      listener.onLeadershipLost();
+    } catch (RuntimeException e) {
+      LOG.error("stopping leader jobs failed", e);
+    }
+  }
+
+  private void submit(Runnable task) {
+    try {
+      thread.execute(task);
+    } catch (RejectedExecutionException e) {
+      LOG.debug("closed already", e);
+    }
+  }
+
+  /** Reports the loss of leadership if that is still due, then ends the thread. */
+  @Override
+  public void close() {
+    lost();
+    thread.shutdown();
+    if (!Threads.awaitEnd(thread, CLOSE_TIMEOUT)) {
+      LOG.warn("leader jobs did not stop within {} s", CLOSE_TIMEOUT.toSeconds());
+    }
+  }
+}

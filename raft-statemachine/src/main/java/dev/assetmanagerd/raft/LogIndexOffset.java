@@ -1,0 +1,72 @@
+package dev.assetmanagerd.raft;
+
+import dev.assetmanagerd.registry.RegistryView;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.OptionalLong;
+
+/**
+ * The number that a restored cluster adds to the log indexes that it gives to clients.
+ *
+ * <p>The log continues at the end of the backup, so it repeats indexes that clients got from the
+ * lost cluster. With a random offset, those are far from all new ones, even if one backup is
+ * restored twice. The first leader stores the offset with the initial member records of {@link
+ * MemberActivityRecorder}. So a cluster that an older program restored has none, and its clients'
+ * positions stay valid. Thread-safe.
+ */
+public final class LogIndexOffset {
+  /** No log is this long, and no offset except 0 is smaller. */
+  public static final long MIN = 1_000_000_000_000L;
+
+  /** Keeps indexes within the range of integers that JavaScript represents exactly. */
+  private static final long MAX = 9_000 * MIN;
+
+  /** Offsets are multiples of this, so the real log index stays readable in the last digits. */
+  private static final long STEP = 1_000_000_000L;
+
+  private final String lineage;
+  private final RaftNode node;
+  private volatile OptionalLong known;
+
+  public LogIndexOffset(RaftNode node) {
+    this.node = node;
+    this.lineage = node.lineage();
+    this.known = isRestored(lineage) ? OptionalLong.empty() : OptionalLong.of(0);
+  }
+
+  static boolean isRestored(String lineage) {
+    return lineage.startsWith("restored-");
+  }
+
+  /** Picks a random offset, and encodes it for storage among the member records. */
+  static String newMarker(String lineage) {
+    return lineage + "+" + STEP * new SecureRandom().nextLong(MIN / STEP, MAX / STEP);
+  }
+
+  /** Returns the member records of one lineage, including the one that holds the offset. */
+  static List<String> markers(RegistryView view, String lineage) {
+    return view.formatLevel() < 3
+        ? List.of()
+        : view.recordedMembers().stream().filter(note -> note.startsWith(lineage)).toList();
+  }
+
+  /**
+   * Returns the offset. After a restore, it is empty until the initial member records are applied.
+   */
+  public OptionalLong get() {
+    if (known.isEmpty()) {
+      List<String> all = node.query(view -> markers(view, lineage));
+      String prefix = lineage + "+";
+      if (!all.isEmpty()) {
+        known =
+            OptionalLong.of(
+                all.stream()
+                    .filter(note -> note.startsWith(prefix))
+                    .mapToLong(note -> Long.parseLong(note.substring(prefix.length())))
+                    .min()
+                    .orElse(0));
+      }
+    }
+    return known;
+  }
+}

@@ -1,0 +1,103 @@
+package dev.assetmanagerd.raft.data;
+
+import dev.assetmanagerd.base.DurableFiles;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.apache.ratis.proto.RaftProtos.RaftPeerProto;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads and empties the data directory of a node that does not run, so that the node can be rebuilt
+ * from the others' data. Not thread-safe; the caller makes sure that no process uses the directory.
+ */
+public final class StoppedNodeData {
+  private static final Logger LOG = LoggerFactory.getLogger(StoppedNodeData.class);
+  private static final String MARKER = "node.json";
+
+  /** The marker is moved last, so that a node detects an interrupted move as missing data. */
+  private static final List<String> PARTS = List.of("raft", "removed-groups", "db", MARKER);
+
+  private final Path root;
+
+  /**
+   * @param dataDirectory need not exist
+   */
+  public StoppedNodeData(Path dataDirectory) {
+    this.root = dataDirectory.toAbsolutePath();
+  }
+
+  public boolean isEmpty() throws IOException {
+    return PARTS.stream().map(root::resolve).allMatch(Files::notExists);
+  }
+
+  /**
+   * Returns the reason if the node has marked its data as damaged.
+   *
+   * @throws IOException if the marker cannot be read
+   */
+  public Optional<String> recordedDamage() throws IOException {
+    Path marker = root.resolve(MARKER);
+    return !Files.notExists(marker)
+        ? Optional.of(NodeIdentityFile.read(marker).damaged()).filter(reason -> !reason.isEmpty())
+        : Optional.empty();
+  }
+
+  /**
+   * Returns the last known API addresses of the other members; empty if they cannot be read.
+   *
+   * @param nodeId this node's id
+   */
+  public List<String> otherMembers(String nodeId) {
+    List<String> members = new ArrayList<>();
+    try (DirectoryStream<Path> groups = Files.newDirectoryStream(root.resolve("raft"))) {
+      for (Path group : groups) {
+        new StoredMembers(group.resolve("current"))
+            .read().stream()
+                .flatMap(entry -> entry.getConfigurationEntry().getPeersList().stream())
+                .filter(peer -> !peer.getId().toStringUtf8().equals(nodeId))
+                .map(RaftPeerProto::getClientAddress)
+                .filter(address -> !address.isEmpty())
+                .forEach(members::add);
+      }
+    } catch (IOException e) {
+      LOG.debug("{} has no list of members", root, e);
+    }
+    return members;
+  }
+
+  /**
+   * Quarantines all data in a subdirectory, replacing older data there. An interrupted call can be
+   * repeated, and no node starts on the directory until then.
+   *
+   * @param aside name of the target directory
+   * @throws IOException if something cannot be moved
+   */
+  public void quarantine(String aside) throws IOException {
+    Path target = root.resolve(aside);
+    Files.createDirectories(target);
+    for (String part : PARTS) {
+      Path from = root.resolve(part);
+      if (!Files.notExists(from)) {
+        DurableFiles.deleteRecursively(target.resolve(part));
+        DurableFiles.move(from, target.resolve(part));
+        DurableFiles.syncDirectory(root);
+      }
+    }
+    LOG.info("moved the contents of {} to {}", root, target);
+  }
+
+  /** Deletes all directories with this prefix, except one. */
+  public void forget(String prefix, String kept) throws IOException {
+    for (Path directory : DurableFiles.list(root, prefix + "*")) {
+      if (!directory.equals(root.resolve(kept))) {
+        DurableFiles.deleteRecursively(directory);
+      }
+    }
+  }
+}

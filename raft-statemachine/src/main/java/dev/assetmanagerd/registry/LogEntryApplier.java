@@ -1,0 +1,215 @@
+package dev.assetmanagerd.registry;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.LogEntry;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.Rejection;
+import dev.assetmanagerd.registry.audit.AuditTrail;
+import dev.assetmanagerd.registry.command.HandlerContext;
+import dev.assetmanagerd.registry.command.RegistryFeature;
+import dev.assetmanagerd.registry.command.RegistryFeatures;
+import dev.assetmanagerd.registry.model.ClusterClockState;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.apply.ApplyProgress;
+import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.table.apply.IdempotentOutcomes;
+import dev.assetmanagerd.registry.table.blob.StoreRows;
+import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
+import dev.assetmanagerd.registry.table.vm.VmVersionVectorRows;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies log entries to the registry. The result depends only on the entry and the tables.
+ *
+ * <p>Every command validates before it writes, so a rejection needs no rollback and cannot affect
+ * other commands in the same transaction.
+ */
+final class LogEntryApplier {
+
+  private final Map<Integer, RegistryFeature.Bound> handlers = new HashMap<>();
+  private final Sql sql;
+  private final IdempotentOutcomes replies;
+  private final AuditTrail audit;
+  private final LeaseHostRows hosts;
+  private final Migrations migrations;
+  private final ChangeCapture changes;
+  private final RegistryCounters counters = new RegistryCounters();
+  private int formatLevel;
+
+  /**
+   * The last Raft term whose recovery epoch is known to be recorded. Avoids a query for each entry.
+   */
+  private long epochTerm;
+
+  LogEntryApplier(Sql sql) {
+    this.sql = sql;
+    this.changes = new ChangeCapture(sql);
+    this.replies = new IdempotentOutcomes(sql);
+    this.audit = new AuditTrail(sql);
+    this.hosts = new LeaseHostRows(sql);
+    this.migrations = new Migrations(sql);
+    HandlerContext context = new HandlerContext(sql, counters, changes, audit, this::raise);
+    RegistryFeatures.ALL.forEach(feature -> handlers.putAll(feature.bind(context)));
+    reload();
+  }
+
+  /** Reloads the state cached in memory, because a rollback may have made it stale. */
+  void reload() {
+    formatLevel = migrations.level();
+    epochTerm = 0;
+    audit.reload(formatLevel);
+    changes.reload(formatLevel, ApplyProgress.read(sql).clock().millis());
+  }
+
+  ChangeCapture changes() {
+    return changes;
+  }
+
+  /**
+   * The running totals. The caller must tell them whether the transaction commits or rolls back.
+   */
+  RegistryCounters counters() {
+    return counters;
+  }
+
+  /** The format level of the registry after what was applied so far. */
+  int formatLevel() {
+    return formatLevel;
+  }
+
+  /**
+   * Checks that this program can apply an entry, before anything is changed.
+   *
+   * @return the cluster clock after the entry
+   * @throws RegistryException which must stop the node: a replica that skips an entry has diverged
+   */
+  static ClusterClockState check(LogEntry entry, ClusterClockState clock) {
+    int level = entry.getFormatLevel();
+    if (level < FormatLevels.BASE || level > FormatLevels.HIGHEST) {
+      throw new RegistryException(
+          "the Raft log entry asks for format level %s, but this program supports only levels %d to %d"
+              .formatted(Integer.toUnsignedString(level), FormatLevels.BASE, FormatLevels.HIGHEST));
+    }
+    for (Command command : entry.getCommandsList()) {
+      if (!FormatLevels.isKnown(command)) {
+        throw new RegistryException(
+            "the Raft log entry holds a command of no known kind; its request id is "
+                + command.getRequestId());
+      }
+      if (FormatLevels.neededBy(command) > level) {
+        throw new RegistryException(
+            "a Raft log entry of format level %d holds a command that needs level %d; its request id is %s"
+                .formatted(level, FormatLevels.neededBy(command), command.getRequestId()));
+      }
+    }
+    Optional<String> unknown = UnknownFields.in(entry);
+    if (unknown.isPresent()) {
+      throw new RegistryException(
+          "the Raft log entry holds a field or value that this program does not know: "
+              + unknown.get());
+    }
+    return clock.after(entry);
+  }
+
+  /**
+   * Applies the commands of a checked entry, in order; one outcome each.
+   *
+   * @param index of the entry in the log
+   */
+  List<Outcome> apply(LogEntry entry, long clockMillis, long index) {
+    long wallSeconds = Math.floorDiv(entry.getWallTimeMillis(), 1000L);
+    List<Outcome> outcomes = new ArrayList<>(entry.getCommandsCount());
+    changes.beginEntry(clockMillis);
+    beginEpoch(entry);
+    for (Command command : entry.getCommandsList()) {
+      // Created for each command, because the previous one may have raised the format level.
+      EntryContext time =
+          new EntryContext(
+              wallSeconds,
+              clockMillis,
+              entry.getTerm(),
+              formatLevel,
+              command.getOrigin().getCaller(),
+              command.getOrigin().getConfined() ? command.getOrigin().getHost() : "");
+      Outcome outcome = apply(command, time);
+      if (audit.wants(command, outcome)) {
+        audit.add(requireNonNull(RegistryFeatures.typeOf(command)).eventOf(command, outcome));
+      }
+      changes.endCommand(command, index, entry.getWallTimeMillis());
+      outcomes.add(outcome);
+      beginEpoch(entry); // the command may have raised the level
+    }
+    changes.endEntry(index, entry.getWallTimeMillis());
+    audit.end(entry, clockMillis, index);
+    return outcomes;
+  }
+
+  private void beginEpoch(LogEntry entry) {
+    if (entry.getTerm() > epochTerm && FormatFeature.RECONCILIATION.isIn(formatLevel)) {
+      new VmVersionVectorRows(sql, formatLevel).beginEpoch(entry);
+      epochTerm = entry.getTerm();
+    }
+  }
+
+  /** Audit events not yet saved in the progress row, or null. */
+  byte @Nullable [] unsavedAuditTail() {
+    return audit.unsavedTail();
+  }
+
+  private Outcome apply(Command command, EntryContext time) {
+    if (!command.hasIdempotency()) {
+      return decide(command, time);
+    }
+    Outcome instead = replies.replayOrReject(command.getIdempotency(), time.clockMillis());
+    if (instead != null) {
+      return instead;
+    }
+    Outcome outcome = decide(command, time);
+    replies.record(command.getIdempotency(), outcome, time);
+    return outcome;
+  }
+
+  private Outcome decide(Command command, EntryContext time) {
+    if (command.getOnlyInTerm() != 0 && command.getOnlyInTerm() != time.term()) {
+      return Rejections.rejected(
+          Rejection.Rule.RULE_TERM_ENDED,
+          "only_in_term",
+          "the term %d is over, this is term %d".formatted(command.getOnlyInTerm(), time.term()));
+    }
+    Optional<Outcome> tooHigh = FormatLevels.tooHigh(command, time.formatLevel());
+    if (tooHigh.isPresent()) {
+      return tooHigh.get();
+    }
+    Optional<Outcome> foreign =
+        hosts.refusal(command, time).or(() -> new StoreRows(sql, time).refusal(command));
+    if (foreign.isPresent()) {
+      return foreign.get();
+    }
+    Outcome outcome =
+        requireNonNull(handlers.get(command.getKindCase().getNumber())).apply(command, time);
+    hosts.record(command, outcome);
+    return outcome;
+  }
+
+  private void raise(EntryContext time, int level) {
+    migrations.raise(formatLevel, level, time.clockMillis());
+    formatLevel = level;
+    changes.reload(level, time.clockMillis());
+    // Reload only when auditing is first enabled. A later reload would lose unsaved events.
+    if (!time.has(FormatFeature.AUDIT) && FormatFeature.AUDIT.isIn(level)) {
+      audit.reload(level);
+    }
+  }
+}

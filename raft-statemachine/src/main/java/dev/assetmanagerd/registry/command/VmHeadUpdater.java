@@ -1,0 +1,136 @@
+package dev.assetmanagerd.registry.command;
+
+import com.google.common.collect.Iterables;
+import dev.assetmanagerd.log.v1.NewHead;
+import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.vm.v1.ReportedSave;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Updates a VM's record when a new save is registered as its head. */
+record VmHeadUpdater(Sql sql, EntryContext time) {
+  @Nullable Outcome refusal(RegisterSet command) {
+    VmRows vms = new VmRows(sql, time);
+    String name = command.getSnapshot().getVm();
+    if (command.getHead().hasCreate()) {
+      return VmHandler.taken(vms, name);
+    }
+    if (command.hasHead()) {
+      Outcome refusal = VmHandler.refusal(vms, name, command.getHead().getEdit());
+      if (refusal != null) {
+        return refusal;
+      }
+      Optional<String> busy = VmRows.busy(name, vms.get(name));
+      if (busy.isPresent()) {
+        return Rejections.rejected(Rule.RULE_VM_STATE, "name", busy.get());
+      }
+      if (vms.snapshots().newest(name).isEmpty()) {
+        return Rejections.rejected(
+            Rule.RULE_CHANGED, "name", "another VM has got the name \"" + name + "\" meanwhile");
+      }
+    }
+    return vms.snapshots()
+        .conflict(command)
+        .map(why -> Rejections.rejected(Rule.RULE_CHANGED, "vm", why))
+        .orElse(null);
+  }
+
+  void add(String id, RegisterSet command) {
+    VmRows vms = new VmRows(sql, time);
+    SaveRows snapshots = vms.snapshots();
+    SnapshotRecord snapshot = withImage(snapshots, command);
+    String name = snapshot.getVm();
+    List<String> replaced = snapshots.replacedBy(command);
+    if (name.isEmpty() || !time.has(FormatFeature.VMS)) {
+      replaced.forEach(old -> snapshots.setKept(old, false));
+      var unused = snapshots.append(id, snapshot, 0);
+      snapshots.applyTtl(name);
+      return;
+    }
+    Stream.concat(Stream.of(command.getSet()), command.getFilesList().stream())
+        .forEach(
+            part -> new ErasureRows(sql, time).removeFormer(name, part.getAsset().getLocation()));
+    VmRecord.Builder vm = changed(vms, name, command).clearDeletedSaves();
+    Iterables.concat(replaced, snapshots.endedWith(name))
+        .forEach(old -> snapshots.setKept(old, false));
+    List<ReportedSave> others =
+        vm.getPendingList().stream()
+            .filter(save -> !save.getPublication().equals(snapshot.getPublication()))
+            .toList();
+    append(vms, vm.clearPending().addAllPending(others), id, snapshot);
+    vms.renew(name, vm);
+  }
+
+  /** Records a save's image. A save from the VM's owner inherits it from the previous head. */
+  private SnapshotRecord withImage(SaveRows snapshots, RegisterSet command) {
+    SnapshotRecord.Builder snapshot =
+        command.getSnapshot().toBuilder().setImage(command.getHead().getImage());
+    if (command.getClaim() != 0 && time.has(FormatFeature.VM_IDENTITY)) {
+      snapshots
+          .newest(snapshot.getVm())
+          .flatMap(snapshots::find)
+          .ifPresent(head -> snapshot.setImage(head.getImage()));
+    }
+    return snapshot.build();
+  }
+
+  static void append(VmRows vms, VmRecord.Builder vm, String id, SnapshotRecord snapshot) {
+    vm.setRevision(vms.snapshots().append(id, snapshot, Math.max(1, vm.getRevision()) + 1))
+        .clearDiverged()
+        .clearLast()
+        .addAllLast(vms.snapshots().names(id));
+  }
+
+  /** A fork remembers the other VM's name, because the save that it starts from will expire. */
+  private static String origin(VmRows vms, String source) {
+    String other = vms.snapshots().find(source).map(SnapshotRecord::getVm).orElse("");
+    return other.isEmpty() ? source : "vm:" + other;
+  }
+
+  private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
+    NewHead head = command.getHead();
+    if (head.hasCreate()) {
+      return VmHandler.create(vms, name, head.getCreate(), time)
+          .setHost(head.getEdit().getHost())
+          .setOrigin(
+              time.has(FormatFeature.VM_ORIGINS)
+                  ? origin(vms, command.getSnapshot().getParent())
+                  : "");
+    }
+    if (command.hasHead()) {
+      VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
+      vms.snapshots()
+          .newest(name)
+          .filter(id -> vms.snapshots().find(id).orElseThrow().getNote().getCheckpoint().isEmpty())
+          .ifPresent(id -> vms.snapshots().setCheckpoint(id, head.getCheckpoint()));
+      return vm;
+    }
+    if (command.getClaim() != 0) {
+      return vms.get(name).toBuilder().setSaveNumber(command.getSaveNumber());
+    }
+    // Each PublishSnapshot call replaces all of the VM's options.
+    return vms.find(name)
+        .filter(vm -> !vm.getDeleted())
+        .map(VmRecord::toBuilder)
+        .orElseGet(() -> vms.begin(name, time.wallSeconds()))
+        .setOptions(
+            VmOptions.newBuilder()
+                .setKeep(Math.max(1, command.getKeep()))
+                .setTtlSeconds(command.getSnapshot().getTtlMillis() / 1000)
+                .putAllLabels(command.getSet().getAsset().getLabelsMap()));
+  }
+}

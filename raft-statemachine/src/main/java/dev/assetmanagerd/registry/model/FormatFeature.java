@@ -1,0 +1,123 @@
+package dev.assetmanagerd.registry.model;
+
+/**
+ * The features that each format level introduces. A new command, table or rule gets a constant
+ * here.
+ *
+ * <p>Add constants only at the end, because the state hash reads the tables in this order.
+ */
+public enum FormatFeature {
+  /** Assets, leases, sessions, blobs, builds and uploads. */
+  BASE(2),
+
+  /** Raising the level, comparing replicas, and events of changes to the cluster. */
+  CLUSTER_COMMANDS(3),
+  IMPORTS(3),
+  BACKUPS(3),
+  MEMBER_NOTES(3),
+  /** Idle times are measured on the cluster clock. */
+  ASSET_USE(3),
+  /** The audit trail, and the origin of commands. */
+  AUDIT(3),
+  QUOTAS(3),
+  /** Limits on the size of an asset, and on the labels in one outcome. */
+  SIZE_LIMITS(3),
+  /**
+   * A deletion that found nothing is not stored under its idempotency key, so a retry runs again.
+   */
+  REPEATABLE_DELETIONS(3),
+  LARGER_PRUNING_BATCHES(3),
+
+  CHANNELS(4),
+  LABEL_CHANGES(4),
+  SIGNATURES(4),
+  UNDELETE(4),
+
+  /** Signatures can be removed, and an upload can have several. */
+  SIGNATURE_LISTS(5),
+  /** A build's result that has lost its labels is built again. */
+  REBUILD_AFTER_RELABEL(5),
+  /** Channels remember which hosts to keep warm, and can wait for a share of them. */
+  WARM_HOSTS(5),
+  /** Pulls, and the metadata of images that the leader has built. */
+  PULLS(5),
+  /** Indexes for searching and sorting assets. */
+  SEARCH(5),
+  /** Deleted assets record which garbage collection run deleted them. */
+  COLLECTIONS(5),
+  /** Pulls can add an init, and warm the hosts before they move a channel. */
+  PULL_OPTIONS(6),
+  /**
+   * Leases and sessions know their host, and the quota of a caller counts uploads through agents.
+   */
+  HOSTS(6),
+  /** Blobs have a digest that skips zeros. */
+  SPARSE_DIGESTS(6),
+  SETS(6),
+  STORE_MOVES(6),
+
+  /**
+   * A set is available only while all its members are. Uploading the missing content repairs it.
+   */
+  SET_STATUS(7),
+  /**
+   * Saves can have packs, verified digests, a VM name, and a lease whose id is issued before the
+   * upload.
+   */
+  SNAPSHOTS(7),
+  /** A deleted file stays restorable for as long as any deleted set that contains it. */
+  FILES_OF_DELETED_SETS(8),
+  /** VMs have their own records, and saves have additional metadata. */
+  VMS(8),
+  /**
+   * The blobs of snapshots get locations that are never used again, and need no lasting tombstones.
+   */
+  UNIQUE_LOCATIONS(8),
+
+  /** A call can name the run of a VM that it applies to. */
+  VM_RUNS(9),
+  /** A VM remembers what it was created from. */
+  VM_ORIGINS(9),
+  /** Recovery compares the registry with the store, and keeps both sides if they diverge. */
+  RECONCILIATION(9),
+  /** An erasure still applies after a recovery. */
+  LASTING_ERASURE(9),
+  /** A packed file can consist of several layers. */
+  LAYERS(9),
+  /** A scheduled collection checks again that it keeps the kernels that new VMs need. */
+  KEPT_KERNELS(10),
+  /** A file that was registered by path is deleted only if it still has its asset's content. */
+  DELETED_PATHS(10),
+  /** An import brings back the assets that were collected as garbage since an earlier import. */
+  REPEATED_IMPORTS(10),
+  /** When a backup expires, a registry that may be outdated leaves its blobs to a sweep. */
+  SPARED_BLOBS(10),
+
+  /** Builds do not share the id of their result, and no kernel or other image completes one. */
+  DISTINCT_BUILD_RESULTS(10),
+
+  /** A recovery record also describes some replaced saves. */
+  REPLACED_SAVES(10),
+  /** A repeated erasure also covers a later revision of its VM, if all its saves are older. */
+  ERASURE_OF_OLDER_SAVES(10),
+  /**
+   * Commands and outcomes identify their VM, saves name their image, and requirements can change.
+   */
+  VM_IDENTITY(10);
+
+  private final int level;
+
+  FormatFeature(int level) {
+    this.level = level;
+  }
+
+  /** The first format level that has this feature. */
+  public int level() {
+    return level;
+  }
+
+  /** Whether a registry at this level has the feature. */
+  public boolean isIn(int formatLevel) {
+    return formatLevel >= level;
+  }
+}

@@ -1,0 +1,281 @@
+package dev.assetmanagerd.registry.table.apply;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.channel.v1.Channel;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.watch.v1.BuildDetail;
+import dev.assetmanagerd.watch.v1.Change;
+import dev.assetmanagerd.watch.v1.LabelsDetail;
+import dev.assetmanagerd.watch.v1.LeaseDetail;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Records changes to assets, leases, builds, channels and VMs for watchers. Every replica records
+ * the same changes.
+ *
+ * <p>Temporary SQLite triggers report changed rows, so no command can forget to, and the stored
+ * schema is unaffected. Commands report channels and labels themselves, because a trigger cannot
+ * see a whole command's effect on them.
+ */
+public final class ChangeCapture {
+  /**
+   * If one entry has more changes than this, they are dropped, because the history could not hold
+   * them.
+   */
+  private static final int CHANGES_MAX = 50_000;
+
+  private static final int CACHED_BYTES_MAX = 1 << 20;
+
+  private static final String COUNTERS =
+      "SELECT lease_count, last_accessed_at FROM assets WHERE id = ?";
+
+  // The columns that each trigger reports: the row's id, its asset's id, and further details.
+  private static final String ASSET = "ROW.id, ROW.id";
+  private static final String LEASE = "ROW.id, ROW.asset_id, ROW.acquired_by, ROW.session_id";
+  private static final String BUILD =
+      "ROW.key, ROW.asset_id, ROW.image, CASE ROW.state WHEN 1 THEN 'pending' WHEN 4 THEN 'completed'"
+          + " WHEN 5 THEN 'failed' ELSE 'building' END, iif(ROW.state = 4, 100, ROW.percent), ROW.error";
+
+  private record RowChange(Change.Kind kind, Change.Action action, List<String> columns) {
+    /** Orders changes so that an asset is added before its leases, and removed after them. */
+    int rank() {
+      return kind == Change.Kind.KIND_ASSET && action == Change.Action.ACTION_REMOVED
+          ? Integer.MAX_VALUE
+          : kind.getNumber();
+    }
+  }
+
+  /** SQLite does not promise in which order a statement changes its rows. */
+  private static final Comparator<RowChange> ORDER =
+      Comparator.comparingInt(RowChange::rank)
+          .thenComparing(rowChange -> rowChange.columns().get(0));
+
+  private final Sql sql;
+  private final VmChangeCapture vms;
+  private final List<RowChange> ofCommand = new ArrayList<>();
+  private final List<Change.Builder> reported = new ArrayList<>();
+  private final List<Change> ofEntry = new ArrayList<>();
+
+  /**
+   * Assets that the current command has both marked for deletion and purged, so their rows are
+   * gone.
+   */
+  private final Map<String, Asset> purged = new HashMap<>();
+
+  /**
+   * Caches assets without their lease count and access time. Avoids three queries for each lease.
+   */
+  private final Map<String, Asset> assets = new HashMap<>();
+
+  private int cachedBytes;
+  private int triggers;
+  private boolean overflown;
+
+  public ChangeCapture(Sql sql) {
+    this.sql = sql;
+    this.vms = new VmChangeCapture(sql);
+    watch(
+        Change.Kind.KIND_ASSET,
+        ASSET,
+        "INSERT ON assets",
+        "UPDATE OF status, location ON assets WHEN NEW.status <> 3",
+        "UPDATE OF status ON assets WHEN NEW.status = 3");
+    watch(
+        Change.Kind.KIND_LEASE,
+        LEASE,
+        "INSERT ON leases",
+        "UPDATE OF session_id ON leases",
+        "DELETE ON leases");
+    watch(
+        Change.Kind.KIND_BUILD,
+        BUILD,
+        "INSERT ON builds",
+        "UPDATE ON builds WHEN (%s) <> (%s)"
+            .formatted(BUILD.replace("ROW", "OLD"), BUILD.replace("ROW", "NEW")),
+        "DELETE ON builds");
+  }
+
+  private void watch(
+      Change.Kind kind, String columns, String added, String changed, String removed) {
+    on(added, kind, Change.Action.ACTION_ADDED, columns.replace("ROW", "NEW"));
+    on(changed, kind, Change.Action.ACTION_CHANGED, columns.replace("ROW", "NEW"));
+    on(removed, kind, Change.Action.ACTION_REMOVED, columns.replace("ROW", "OLD"));
+  }
+
+  private void on(String event, Change.Kind kind, Change.Action action, String columns) {
+    String name = "watch_" + triggers++;
+    sql.function(
+        name,
+        values -> {
+          if (kind == Change.Kind.KIND_ASSET) {
+            assets.remove(values.get(0));
+          }
+          overflown |= ofCommand.size() + ofEntry.size() >= CHANGES_MAX;
+          if (!overflown) {
+            ofCommand.add(new RowChange(kind, action, values));
+          }
+        });
+    sql.execute(
+        "CREATE TEMP TRIGGER %s AFTER %s BEGIN SELECT %s(%s); END"
+            .formatted(name, event, name, columns));
+  }
+
+  public void channel(Change.Action action, Channel channel) {
+    Change.Builder change =
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_CHANNEL)
+            .setAction(action)
+            .setId(channel.getName())
+            .setChannel(channel);
+    asset(
+            channel.hasCurrent()
+                ? channel.getCurrent().getAssetId()
+                : channel.getWarming().getAssetId())
+        .ifPresent(change::setAsset);
+    reported.add(change);
+  }
+
+  /** Reports that an asset's signatures have changed, because agents keep copies of them. */
+  public void signaturesChanged(String assetId) {
+    reported.add(
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_ASSET)
+            .setAction(Change.Action.ACTION_CHANGED)
+            .setId(assetId)
+            .setAsset(asset(assetId).orElseThrow()));
+  }
+
+  /** Call this when the asset has its new labels. */
+  public void relabelled(Asset before) {
+    assets.remove(before.getId());
+    reported.add(
+        Change.newBuilder()
+            .setKind(Change.Kind.KIND_ASSET)
+            .setAction(Change.Action.ACTION_CHANGED)
+            .setId(before.getId())
+            .setAsset(asset(before.getId()).orElseThrow())
+            .setLabels(LabelsDetail.newBuilder().putAllBefore(before.getLabelsMap())));
+  }
+
+  /** Call this before purging an asset that the same command has changed. */
+  public void purging(String assetId) {
+    asset(assetId).ifPresent(asset -> purged.put(assetId, asset));
+  }
+
+  /** Collects a command's changes. Call it before the next command modifies any asset. */
+  public void endCommand(Command command, long index, long wallMillis) {
+    vms.endCommand(command);
+    ofCommand.sort(ORDER);
+    ofCommand.forEach(rowChange -> add(change(rowChange), index, wallMillis));
+    reported.forEach(change -> add(change, index, wallMillis));
+    forgetCommand();
+  }
+
+  /**
+   * Changes of VMs come last in their entry. That way, all others have the same positions as at a
+   * node whose older program does not report VMs, and a watcher can switch between the two.
+   */
+  public void endEntry(long index, long wallMillis) {
+    overflown |= vms.ofEntry().size() >= CHANGES_MAX;
+    vms.ofEntry().forEach(change -> add(change, index, wallMillis));
+  }
+
+  private void add(Change.Builder change, long index, long wallMillis) {
+    ofEntry.add(
+        change.setPosition(index + "." + (ofEntry.size() + 1)).setTimeMillis(wallMillis).build());
+  }
+
+  private void forgetCommand() {
+    ofCommand.clear();
+    reported.clear();
+    purged.clear();
+  }
+
+  private Change.Builder change(RowChange rowChange) {
+    List<String> columns = rowChange.columns();
+    Change.Builder change =
+        Change.newBuilder()
+            .setKind(rowChange.kind())
+            .setAction(rowChange.action())
+            .setId(columns.get(0));
+    asset(columns.get(1)).ifPresent(change::setAsset);
+    return switch (rowChange.kind()) {
+      case KIND_LEASE ->
+          change.setLease(
+              LeaseDetail.newBuilder().setAcquiredBy(columns.get(2)).setSessionId(columns.get(3)));
+      case KIND_BUILD ->
+          change.setBuild(
+              BuildDetail.newBuilder()
+                  .setDockerImage(columns.get(2))
+                  .setStatus(columns.get(3))
+                  .setProgressPercent(Integer.parseInt(columns.get(4)))
+                  .setErrorMessage(columns.get(5)));
+      default -> change;
+    };
+  }
+
+  /**
+   * Returns the same as {@link AssetRows#find}, but reads only the counters if the asset is cached.
+   * Outcomes are made from it, so the cache must drop an asset when anything else of it changes.
+   */
+  public Optional<Asset.Builder> currentAsset(String id) {
+    Asset cached = assets.get(id);
+    if (cached == null) {
+      return AssetRows.find(sql, id);
+    }
+    return sql.first(
+        COUNTERS,
+        row -> cached.toBuilder().setReferenceCount(row.small(1)).setLastAccessedAt(row.integer(2)),
+        id);
+  }
+
+  private Optional<Asset> asset(String id) {
+    Asset cached = assets.getOrDefault(id, purged.get(id));
+    if (cached != null) {
+      return Optional.of(cached);
+    }
+    if (cachedBytes > CACHED_BYTES_MAX) {
+      forgetAssets();
+    }
+    Optional<Asset> found =
+        AssetRows.find(sql, id)
+            .map(asset -> asset.clearReferenceCount().clearLastAccessedAt().build());
+    // No trigger reports the purge of a deleted asset.
+    if (found.isPresent() && found.get().getStatus() != AssetStatus.ASSET_STATUS_DELETING) {
+      assets.put(id, found.get());
+      cachedBytes += found.get().getSerializedSize();
+    }
+    return found;
+  }
+
+  /** Call this at the start, after a rollback, and after raising the format level. */
+  public void reload(int formatLevel, long clockMillis) {
+    forgetAssets();
+    vms.reload(formatLevel, clockMillis);
+  }
+
+  private void forgetAssets() {
+    assets.clear();
+    cachedBytes = 0;
+  }
+
+  public void beginEntry(long clockMillis) {
+    vms.beginEntry(clockMillis, CHANGES_MAX);
+    forgetCommand();
+    ofEntry.clear();
+    overflown = false;
+  }
+
+  /** The changes of the last entry; empty if they were too many. */
+  public Optional<List<Change>> ofEntry() {
+    return overflown ? Optional.empty() : Optional.of(List.copyOf(ofEntry));
+  }
+}

@@ -1,0 +1,236 @@
+package dev.assetmanagerd.registry.table.blob;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.model.BlobRef;
+import dev.assetmanagerd.registry.sql.ReadContext;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Reads which blobs are stored, reserved, kept and condemned. */
+public final class BlobQueries {
+  static final String CONDEMNED =
+      "SELECT backend, location FROM blob_tombstones WHERE state = 1"
+          + " ORDER BY backend, location LIMIT ?";
+  static final String STORED =
+      "SELECT "
+          + AssetRows.COLUMNS
+          + " FROM assets AS a WHERE a.id > ? AND a.backend = ? AND a.status IN (2, 4)"
+          + " ORDER BY a.id LIMIT ?";
+  private static final String STORED_LOCATIONS =
+      "SELECT location FROM assets INDEXED BY assets_by_location"
+          + " WHERE location > ? AND backend = ? AND status IN (2, 4)"
+          + " GROUP BY location ORDER BY location LIMIT ?";
+  private static final String STORED_AT =
+      "SELECT "
+          + AssetRows.COLUMNS
+          + " FROM assets AS a INDEXED BY assets_by_location"
+          + " WHERE a.location = ? AND a.backend = ? AND a.status IN (2, 4) LIMIT ?";
+  private static final String ALL_STORED =
+      "SELECT DISTINCT backend, location, checksum, size_bytes FROM assets"
+          + " WHERE status IN (2, 4) ORDER BY location, backend, checksum, size_bytes";
+  private static final String RESERVED =
+      "SELECT 1 FROM blob_reservations WHERE expires_at > ? LIMIT 1";
+  private static final String UNFINISHED =
+      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < 4 LIMIT 1";
+  private static final String KEPT_FAILURE =
+      "SELECT 1 FROM builds WHERE state = 5 AND not_before_millis > ? LIMIT 1";
+
+  private static final String DELETING =
+      "SELECT " + AssetRows.COLUMNS + " FROM assets AS a WHERE a.status = 3 ORDER BY a.id LIMIT ?";
+  private static final String LIVE_REFERENCES =
+      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
+
+  /**
+   * A blob with the checksum and size that its assets record.
+   *
+   * @param checksum lower-case hexadecimal SHA-256
+   */
+  public record StoredBlob(BlobRef blob, String checksum, long sizeBytes) {}
+
+  private final Sql sql;
+  private final long clockMillis;
+  private final int formatLevel;
+  private final BlobRows blobs;
+  private final BlobsKeptForBackups kept;
+
+  public BlobQueries(ReadContext context) {
+    this.sql = context.sql();
+    this.clockMillis = context.clockMillis();
+    this.formatLevel = context.formatLevel();
+    this.blobs = new BlobRows(sql);
+    this.kept = new BlobsKeptForBackups(sql);
+  }
+
+  /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
+  public List<BlobRef> condemned(int limit) {
+    return sql.list(CONDEMNED, row -> new BlobRef(backend(row), row.text(2)), limit);
+  }
+
+  public long countCondemned() {
+    return sql.integer(
+        "SELECT count(*) FROM blob_tombstones INDEXED BY blobs_condemned WHERE state = 1");
+  }
+
+  /** The locations of all reservations, including expired ones that have not been dropped yet. */
+  public List<String> reservedLocations() {
+    return sql.list("SELECT DISTINCT location FROM blob_reservations", row -> row.text(1));
+  }
+
+  /** The number of the latest backup that a blob is kept for; 0 if none is kept. */
+  public long lastKeepingBackup() {
+    return sql.integer("SELECT coalesce(max(last_backup), 0) FROM kept_blobs");
+  }
+
+  /** A reservation that has not expired. */
+  public Optional<BlobRows.Reservation> reservation(String id) {
+    return blobs.reservation(id).filter(found -> found.live(clockMillis));
+  }
+
+  /** Whether a blob is condemned. No asset can refer to it any more. */
+  public boolean isCondemned(StorageBackend backend, String location) {
+    return blobs.condemned(backend.getNumber(), location);
+  }
+
+  /** Whether an unfinished upload has reserved this location. */
+  public boolean isReserved(StorageBackend backend, String location) {
+    return blobs.reserved(backend.getNumber(), location, clockMillis);
+  }
+
+  /**
+   * The given locations that no asset and no live reservation refers to, and that are neither
+   * condemned nor kept for a backup or a deleted asset, in the given order. Includes locations of
+   * deleted blobs, in case a file appears there again.
+   *
+   * @param locations a page of a store's listing; each is looked up
+   */
+  public List<String> unreferenced(StorageBackend backend, Collection<String> locations) {
+    int number = backend.getNumber();
+    return locations.stream()
+        .filter(location -> !blobs.claimed(number, location))
+        .filter(location -> !blobs.reserved(number, location, clockMillis))
+        .filter(location -> !blobs.condemned(number, location))
+        .filter(location -> !kept.isKept(number, location, formatLevel))
+        .toList();
+  }
+
+  /**
+   * AVAILABLE and ERROR assets in a backend, sorted by id. Reads all assets in this order, so a
+   * call is slow if few assets are in the backend.
+   *
+   * @param afterId the last id of the page before; null for the first page
+   * @param limit maximum number of assets
+   */
+  public List<Asset> stored(StorageBackend backend, @Nullable String afterId, int limit) {
+    String after = afterId == null ? "" : afterId;
+    return AssetRows.withLabels(
+        sql, sql.list(STORED, AssetRows::fromRow, after, backend.getNumber(), limit));
+  }
+
+  /**
+   * Locations of AVAILABLE and ERROR assets in a backend, sorted, without duplicates. For the
+   * cluster's own blobs, this is the order of their checksums.
+   *
+   * @param after the last location of the page before; empty for the first page
+   * @param limit maximum number of locations
+   */
+  public List<String> storedLocations(StorageBackend backend, String after, int limit) {
+    return sql.list(STORED_LOCATIONS, row -> row.text(1), after, backend.getNumber(), limit);
+  }
+
+  /** AVAILABLE and ERROR assets at a location, in any order. */
+  public List<Asset> storedAt(StorageBackend backend, String location, int limit) {
+    return AssetRows.withLabels(
+        sql, sql.list(STORED_AT, AssetRows::fromRow, location, backend.getNumber(), limit));
+  }
+
+  /**
+   * Passes the blobs of all AVAILABLE and ERROR assets to {@code consumer}, sorted by location. A
+   * blob comes once, unless its assets differ in checksum or size.
+   */
+  public void eachStored(Consumer<StoredBlob> consumer) {
+    sql.each(
+        ALL_STORED,
+        row ->
+            consumer.accept(
+                new StoredBlob(
+                    new BlobRef(backend(row), row.text(2)), row.text(3), row.integer(4))));
+  }
+
+  /**
+   * Whether any timeout on the cluster clock is running: for a reservation, an unfinished build, or
+   * the retry of a failed build.
+   */
+  public boolean hasDeadlines() {
+    return sql.first(RESERVED, row -> true, clockMillis).isPresent()
+        || sql.first(UNFINISHED, row -> true).isPresent()
+        || sql.first(KEPT_FAILURE, row -> true, clockMillis).isPresent();
+  }
+
+  /** ERROR assets, sorted by id. */
+  public List<Asset> lost(String afterId, int limit) {
+    return AssetRows.withLabels(
+        sql,
+        sql.list(
+            "SELECT "
+                + AssetRows.COLUMNS
+                + " FROM assets AS a WHERE a.id > ? AND +a.status = 4 ORDER BY a.id LIMIT ?",
+            AssetRows::fromRow,
+            afterId,
+            limit));
+  }
+
+  /** DELETING assets, sorted by id. */
+  public List<Asset> deleting(int limit) {
+    return AssetRows.withLabels(sql, sql.list(DELETING, AssetRows::fromRow, limit));
+  }
+
+  /** Number of assets that refer to this blob, without DELETING ones. */
+  public int liveReferences(StorageBackend backend, String location) {
+    int number = backend.getNumber();
+    return Math.toIntExact(
+        sql.integer(LIVE_REFERENCES, location, number, BlobRows.sibling(number)));
+  }
+
+  public DeletedPathChecksums deletedPaths() {
+    return new DeletedPathChecksums(sql, formatLevel);
+  }
+
+  /** The locations of assets with this content, and the paths that are kept for deleted ones. */
+  public List<String> locationsOf(StorageBackend backend, String checksum) {
+    int number = backend.getNumber();
+    List<String> live =
+        sql.list(
+            "SELECT DISTINCT location FROM assets WHERE checksum = ? AND +backend IN (?, ?) AND +status <> 3",
+            row -> row.text(1),
+            checksum,
+            number,
+            BlobRows.sibling(number));
+    return Stream.concat(
+            live.stream(), deletedPaths().withChecksum(checksum).stream().filter(this::isKept))
+        .toList();
+  }
+
+  /** Whether any store keeps this location for a deleted asset or a backup. */
+  public boolean isKept(String location) {
+    return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)
+        .anyMatch(backend -> kept.isKept(backend.getNumber(), location, formatLevel));
+  }
+
+  /** Whether blobs stay for a backup when their last asset is deleted. */
+  public boolean keepsBlobsForBackups() {
+    return kept.anyBackup(formatLevel);
+  }
+
+  private static StorageBackend backend(Row row) {
+    StorageBackend backend = StorageBackend.forNumber(row.small(1));
+    return backend == null ? StorageBackend.UNRECOGNIZED : backend;
+  }
+}

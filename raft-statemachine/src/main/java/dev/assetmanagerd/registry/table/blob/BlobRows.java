@@ -1,0 +1,190 @@
+package dev.assetmanagerd.registry.table.blob;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.Optional;
+
+/**
+ * Records which blobs are reserved, condemned and deleted.
+ *
+ * <p>A condemned blob can be deleted safely: it has no AVAILABLE or ERROR asset and no live
+ * reservation, and can get none. {@code DeletionHandler} and {@code BlobHandler} check this before
+ * they condemn a blob. {@code AssetHandler} and {@code BlobHandler} never hand out a condemned
+ * location.
+ */
+public final class BlobRows {
+  /** How long the location of a deleted blob is not used again. */
+  static final long GONE_MILLIS = 30L * 24 * 3600 * 1000;
+
+  /**
+   * How long a deleted blob's unique location stays blocked. Such locations are numbered by the
+   * clock, so they cannot recur once it has advanced.
+   */
+  private static final long UNIQUE_GONE_MILLIS = 60_000;
+
+  private static final String CONDEMNED =
+      "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ? AND state = 1";
+  private static final String TOMBSTONE =
+      "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ?"
+          + " AND (state = 1 OR forget_at > ?)";
+  private static final String NEEDED =
+      "SELECT 1 FROM assets WHERE location = ? AND backend IN (?, ?) AND status IN (2, 4) LIMIT 1";
+  private static final String CLAIMED =
+      "SELECT 1 FROM assets WHERE location = ? AND backend IN (?, ?) LIMIT 1";
+  private static final String RECORDED =
+      "SELECT 1 FROM assets WHERE location = ? AND backend = ? LIMIT 1";
+  private static final String RESERVED =
+      "SELECT 1 FROM blob_reservations WHERE location = ? AND backend = ? AND expires_at > ?"
+          + " LIMIT 1";
+  private static final String CONDEMN =
+      """
+      INSERT INTO blob_tombstones (location, backend, state, content, number, forget_at)
+        VALUES (?, ?, 1, ?, ?, NULL)
+        ON CONFLICT (location, backend) DO UPDATE SET state = 1, forget_at = NULL
+      """;
+  private static final String GONE =
+      "UPDATE blob_tombstones SET state = 2, forget_at = ?"
+          + " WHERE location = ? AND backend = ? AND state = 1";
+  private static final String FORGET =
+      """
+      DELETE FROM blob_tombstones WHERE (location, backend) IN (
+        SELECT location, backend FROM blob_tombstones
+          WHERE forget_at IS NOT NULL AND forget_at <= ?
+          ORDER BY forget_at, location, backend LIMIT ?)
+      """;
+  private static final String RESERVATION =
+      "SELECT backend, location, checksum, size_bytes, expires_at FROM blob_reservations"
+          + " WHERE id = ?";
+  private static final String UNRESERVE = "DELETE FROM blob_reservations WHERE id = ?";
+
+  private final Sql sql;
+
+  public BlobRows(Sql sql) {
+    this.sql = sql;
+  }
+
+  /** Protects a blob from deletion while it is uploaded and registered. */
+  public record Reservation(
+      int backend, String location, String checksum, long sizeBytes, long expiresAt) {
+    public boolean live(long clockMillis) {
+      return expiresAt > clockMillis;
+    }
+
+    /** Whether the reservation was made for the bytes of this asset. */
+    public boolean isFor(Asset asset) {
+      return backend == asset.getBackendValue()
+          && location.equals(asset.getLocation())
+          && checksum.equals(asset.getChecksum())
+          && sizeBytes == asset.getSizeBytes();
+    }
+  }
+
+  public Optional<Reservation> reservation(String id) {
+    return sql.first(
+        RESERVATION,
+        row ->
+            new Reservation(row.small(1), row.text(2), row.text(3), row.integer(4), row.integer(5)),
+        id);
+  }
+
+  /** Deletes a reservation, if it exists. */
+  public void unreserve(String id) {
+    sql.update(UNRESERVE, id);
+  }
+
+  /** Whether a location cannot be used yet, because its blob is condemned or was deleted lately. */
+  public boolean tombstone(int backend, String location, long clockMillis) {
+    return sql.first(TOMBSTONE, row -> true, location, backend, clockMillis).isPresent();
+  }
+
+  public boolean condemned(int backend, String location) {
+    return sql.first(CONDEMNED, row -> true, location, backend).isPresent();
+  }
+
+  /** Whether the blob has a live reservation. */
+  public boolean reserved(int backend, String location, long clockMillis) {
+    return sql.first(RESERVED, row -> true, location, backend, clockMillis).isPresent();
+  }
+
+  /** Whether an asset of any status refers to the blob. */
+  boolean recorded(int backend, String location) {
+    return sql.first(RECORDED, row -> true, location, backend).isPresent();
+  }
+
+  /**
+   * Whether an asset of any status refers to the blob, or to the same location in the {@linkplain
+   * #sibling sibling} backend.
+   */
+  public boolean claimed(int backend, String location) {
+    return sql.first(CLAIMED, row -> true, location, backend, sibling(backend)).isPresent();
+  }
+
+  /**
+   * Whether a live reservation or an asset that is not DELETING refers to the blob. Includes assets
+   * of the {@linkplain #sibling sibling} backend.
+   */
+  boolean needed(int backend, String location, long clockMillis) {
+    return used(backend, location) || reserved(backend, location, clockMillis);
+  }
+
+  /**
+   * Whether an asset that is not DELETING refers to the blob. Includes assets of the {@linkplain
+   * #sibling sibling} backend.
+   */
+  public boolean used(int backend, String location) {
+    return sql.first(NEEDED, row -> true, location, backend, sibling(backend)).isPresent();
+  }
+
+  /**
+   * The backend that may use the same directory. A cluster may have been configured with a local
+   * directory, and later with the same directory as a network file system. Then it has assets of
+   * both backends, and neither may delete the files of the other.
+   */
+  static int sibling(int backend) {
+    return switch (backend) {
+      case StorageBackend.STORAGE_BACKEND_LOCAL_VALUE -> StorageBackend.STORAGE_BACKEND_NFS_VALUE;
+      case StorageBackend.STORAGE_BACKEND_NFS_VALUE -> StorageBackend.STORAGE_BACKEND_LOCAL_VALUE;
+      default -> backend;
+    };
+  }
+
+  /** Condemns a blob. The caller has checked that it is not needed. */
+  public void condemn(int backend, String location) {
+    Optional<BlobName> name = BlobName.parse(location);
+    sql.updateOne(
+        CONDEMN,
+        location,
+        backend,
+        name.map(BlobName::checksum).orElse(""),
+        name.map(BlobName::number).orElse(0L));
+  }
+
+  /**
+   * Records that a condemned blob was deleted. Returns false, and changes nothing, if the blob is
+   * not condemned or still has an asset.
+   */
+  public boolean gone(int backend, String location, EntryContext time) {
+    if (!condemned(backend, location) || recorded(backend, location)) {
+      return false;
+    }
+    long forgetAt =
+        BlobName.parse(location)
+            .filter(name -> name.isUnique() && time.has(FormatFeature.UNIQUE_LOCATIONS))
+            .map(
+                name ->
+                    Math.max(time.clockMillis(), (name.number() - BlobName.FIRST_UNIQUE) * 1000))
+            .map(later -> EntryContext.after(later, UNIQUE_GONE_MILLIS))
+            .orElse(time.after(GONE_MILLIS));
+    sql.updateOne(GONE, forgetAt, location, backend);
+    new ErasureRows(sql, time).gone(location);
+    new DeletedPathChecksums(sql, time.formatLevel()).remove(location);
+    // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
+    // many.
+    sql.update(FORGET, time.clockMillis(), 2);
+    return true;
+  }
+}

@@ -1,0 +1,91 @@
+package dev.assetmanagerd.registry.table.blob;
+
+import com.google.protobuf.ByteString;
+import dev.assetmanagerd.log.v1.UploadPart;
+import dev.assetmanagerd.log.v1.UploadState;
+import dev.assetmanagerd.registry.sql.Row;
+import dev.assetmanagerd.registry.sql.Sql;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads uploads that have not expired. */
+public final class UploadRows {
+  private static final String FIND =
+      "SELECT id, metadata, checksum, direct, max_bytes, ttl_millis, offset_bytes, digest_state,"
+          + " expires_at, asset_id, parts FROM uploads WHERE id = ? AND expires_at > ?";
+  private static final String PARTS =
+      "SELECT offset_bytes, size_bytes, part_id FROM upload_parts WHERE upload_id = ?"
+          + " ORDER BY offset_bytes";
+  private static final String OPEN =
+      "SELECT 1 FROM uploads WHERE id = ? AND expires_at > ? AND asset_id = ''";
+  private static final String OPEN_IDS =
+      "SELECT id FROM uploads INDEXED BY uploads_open WHERE asset_id = '' AND expires_at > ?1"
+          + " AND (?2 = '' OR checksum = ?2)";
+  private static final String ANY = "SELECT 1 FROM uploads WHERE expires_at > 0 LIMIT 1";
+
+  private final Sql sql;
+
+  public UploadRows(Sql sql) {
+    this.sql = sql;
+  }
+
+  /** An upload, and the number of parts stored for it. */
+  public record Found(UploadState state, int parts) {
+    public boolean isOpen() {
+      return state.getAssetId().isEmpty();
+    }
+  }
+
+  /** An upload that is open, or was completed. */
+  public Optional<Found> find(String id, long clockMillis) {
+    return sql.first(FIND, UploadRows::fromRow, id, clockMillis);
+  }
+
+  /** The parts in order, without gaps. Their number is limited. */
+  List<UploadPart> parts(String uploadId) {
+    return sql.list(
+        PARTS,
+        row ->
+            UploadPart.newBuilder()
+                .setOffset(row.integer(1))
+                .setSizeBytes(row.integer(2))
+                .setPartId(row.text(3))
+                .build(),
+        uploadId);
+  }
+
+  /** Returns those ids that do not name an open upload, keeping their order. */
+  List<String> notOpen(Collection<String> ids, long clockMillis) {
+    return ids.stream()
+        .filter(id -> sql.first(OPEN, row -> true, id, clockMillis).isEmpty())
+        .toList();
+  }
+
+  /** The ids of the open uploads with this checksum, or of all if it is empty; sorted. */
+  List<String> openIds(String checksum, long clockMillis) {
+    return sql.list(OPEN_IDS, row -> row.text(1), clockMillis, checksum).stream().sorted().toList();
+  }
+
+  /** Whether there is an upload that can expire. */
+  public boolean any() {
+    return sql.first(ANY, row -> true).isPresent();
+  }
+
+  private static Found fromRow(Row row) {
+    return new Found(
+        UploadState.newBuilder()
+            .setId(row.text(1))
+            .setMetadata(ByteString.copyFrom(row.bytes(2)))
+            .setChecksum(row.text(3))
+            .setDirect(row.small(4) == 1)
+            .setMaxBytes(row.integer(5))
+            .setTtlMillis(row.integer(6))
+            .setOffset(row.integer(7))
+            .setDigestState(ByteString.copyFrom(row.bytes(8)))
+            .setExpiresAtMillis(row.integer(9))
+            .setAssetId(row.text(10))
+            .build(),
+        row.small(11));
+  }
+}

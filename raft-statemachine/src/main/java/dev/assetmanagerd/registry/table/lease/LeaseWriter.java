@@ -1,0 +1,177 @@
+package dev.assetmanagerd.registry.table.lease;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.log.v1.ImportedLease;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.RegistryCounters;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes leases. Callers must have validated the command.
+ *
+ * <p>{@code assets.lease_count} always equals the number of the asset's rows in {@code leases}.
+ * Only this class and {@code DeletionHandler} change the two, and always together. Triggers
+ * maintain the counts of sessions. An expired lease counts until a command ends it.
+ */
+public final class LeaseWriter {
+  /** How long a released lease is remembered. */
+  public static final long REMEMBERED_MILLIS = 3_600_000;
+
+  private static final String GRANT =
+      "UPDATE assets SET lease_count = lease_count + 1, last_accessed_at = ?"
+          + " WHERE id = ? AND status = 2";
+  private static final String GRANT_ON_BOTH_CLOCKS =
+      "UPDATE assets SET lease_count = lease_count + 1, last_accessed_at = ?, used_at = ?"
+          + " WHERE id = ? AND status = 2";
+  private static final String INSERT =
+      "INSERT INTO leases (id, asset_id, acquired_by, acquired_at, expires_at, ttl_millis,"
+          + " session_id) VALUES (?, ?, ?, ?, ?, ?, ?)";
+  private static final String DELETE = "DELETE FROM leases WHERE id = ?";
+  private static final String COUNT =
+      "UPDATE assets SET lease_count = lease_count + 1 WHERE id = ? AND status = 2";
+  private static final String UNCOUNT =
+      "UPDATE assets SET lease_count = lease_count - 1 WHERE id = ?";
+  private static final String UNCOUNT_AND_USE =
+      "UPDATE assets SET lease_count = lease_count - 1,"
+          + " last_accessed_at = max(last_accessed_at, ?), used_at = ? WHERE id = ?";
+  private static final String REMEMBER =
+      "INSERT INTO released_leases (lease_id, asset_id, released_at) VALUES (?, ?, ?)"
+          + " ON CONFLICT (lease_id) DO UPDATE"
+          + " SET asset_id = excluded.asset_id, released_at = excluded.released_at";
+  private static final String REMEMBERED =
+      "SELECT asset_id FROM released_leases WHERE lease_id = ? AND released_at > ?";
+  private static final String REMEMBER_SESSION =
+      "INSERT INTO released_leases (lease_id, asset_id, released_at)"
+          + " SELECT id, asset_id, ? FROM leases WHERE session_id = ?"
+          + " ON CONFLICT (lease_id) DO UPDATE"
+          + " SET asset_id = excluded.asset_id, released_at = excluded.released_at";
+  private static final String OF_SESSION =
+      " FROM (SELECT asset_id, count(*) AS n FROM leases WHERE session_id = ?"
+          + " GROUP BY asset_id) AS g WHERE assets.id = g.asset_id";
+  private static final String UNCOUNT_SESSION =
+      "UPDATE assets SET lease_count = lease_count - g.n" + OF_SESSION;
+  private static final String UNCOUNT_SESSION_AND_USE =
+      "UPDATE assets SET lease_count = lease_count - g.n,"
+          + " last_accessed_at = max(last_accessed_at, ?), used_at = ?"
+          + OF_SESSION;
+  private static final String DELETE_LEASES_OF_SESSION = "DELETE FROM leases WHERE session_id = ?";
+  private static final String DELETE_SESSION = "DELETE FROM sessions WHERE id = ?";
+
+  private final Sql sql;
+  private final RegistryCounters counters;
+
+  public LeaseWriter(Sql sql, RegistryCounters counters) {
+    this.sql = sql;
+    this.counters = counters;
+  }
+
+  /**
+   * The lifetime of a lease.
+   *
+   * @param ttlMillis 0 if the lease has no end of its own
+   * @param sessionId null if the lease has no session
+   */
+  public record Life(long ttlMillis, @Nullable String sessionId) {
+    private @Nullable Long expiresAt(long clockMillis) {
+      return ttlMillis == 0 ? null : clockMillis + ttlMillis;
+    }
+  }
+
+  /** Writes a lease, and updates {@code asset}, which must be AVAILABLE, to the stored values. */
+  public void grant(
+      String leaseId, Asset.Builder asset, String acquiredBy, Life life, EntryContext time) {
+    asset
+        .setReferenceCount(Math.addExact(asset.getReferenceCount(), 1))
+        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()));
+    if (!time.has(FormatFeature.ASSET_USE)) {
+      sql.updateOne(GRANT, asset.getLastAccessedAt(), asset.getId());
+    } else {
+      sql.updateOne(
+          GRANT_ON_BOTH_CLOCKS, asset.getLastAccessedAt(), time.clockMillis(), asset.getId());
+    }
+    sql.updateOne(
+        INSERT,
+        leaseId,
+        asset.getId(),
+        acquiredBy,
+        time.wallSeconds(),
+        life.expiresAt(time.clockMillis()),
+        life.ttlMillis(),
+        life.sessionId());
+    counters.leaseGranted();
+  }
+
+  /** Inserts an imported lease. Its asset must be AVAILABLE. */
+  public void restore(ImportedLease lease, EntryContext time) {
+    sql.updateOne(COUNT, lease.getAssetId());
+    Life life = new Life(lease.getRemainingMillis(), null);
+    sql.updateOne(
+        INSERT,
+        lease.getId(),
+        lease.getAssetId(),
+        lease.getAcquiredBy(),
+        lease.getAcquiredAt(),
+        life.expiresAt(time.clockMillis()),
+        lease.getTtlMillis(),
+        null);
+    counters.leaseRestored();
+  }
+
+  /** Ends an existing lease that has expired. */
+  public void expire(String leaseId, String assetId, EntryContext time) {
+    end(leaseId, assetId, time);
+    counters.leasesExpired(1);
+  }
+
+  /** Ends an existing lease that its holder releases. */
+  public void release(String leaseId, String assetId, EntryContext time) {
+    end(leaseId, assetId, time);
+    counters.leasesReleased(1);
+    sql.updateOne(REMEMBER, leaseId, assetId, time.clockMillis());
+  }
+
+  private void end(String leaseId, String assetId, EntryContext time) {
+    sql.updateOne(DELETE, leaseId);
+    if (!time.has(FormatFeature.ASSET_USE)) {
+      sql.updateOne(UNCOUNT, assetId);
+    } else {
+      sql.updateOne(UNCOUNT_AND_USE, time.wallSeconds(), time.clockMillis(), assetId);
+    }
+  }
+
+  /** The asset of a lease that was released lately. */
+  public Optional<String> released(String leaseId, long clockMillis) {
+    return sql.first(REMEMBERED, row -> row.text(1), leaseId, clockMillis - REMEMBERED_MILLIS);
+  }
+
+  /** Ends an existing session that has expired, with its leases. Returns the number of leases. */
+  public int expireSession(String sessionId, EntryContext time) {
+    int ended = endSession(sessionId, time);
+    counters.leasesExpired(ended);
+    return ended;
+  }
+
+  /**
+   * Ends an existing session that its host closes, with its leases. Returns the number of leases.
+   */
+  public int releaseSession(String sessionId, EntryContext time) {
+    sql.update(REMEMBER_SESSION, time.clockMillis(), sessionId);
+    int ended = endSession(sessionId, time);
+    counters.leasesReleased(ended);
+    return ended;
+  }
+
+  private int endSession(String sessionId, EntryContext time) {
+    if (!time.has(FormatFeature.ASSET_USE)) {
+      sql.update(UNCOUNT_SESSION, sessionId);
+    } else {
+      sql.update(UNCOUNT_SESSION_AND_USE, time.wallSeconds(), time.clockMillis(), sessionId);
+    }
+    int ended = sql.update(DELETE_LEASES_OF_SESSION, sessionId);
+    sql.updateOne(DELETE_SESSION, sessionId);
+    return ended;
+  }
+}

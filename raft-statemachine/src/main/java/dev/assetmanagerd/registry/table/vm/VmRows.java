@@ -1,0 +1,399 @@
+package dev.assetmanagerd.registry.table.vm;
+
+import com.google.common.base.Splitter;
+import com.google.common.collect.Lists;
+import com.google.common.math.LongMath;
+import dev.assetmanagerd.log.v1.ForceRelease;
+import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
+import dev.assetmanagerd.model.OwnershipTokens;
+import dev.assetmanagerd.model.VmLocationText;
+import dev.assetmanagerd.prefetch.v1.PendingVm;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.VmVersionVector;
+import dev.assetmanagerd.registry.sql.ProtobufColumns;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
+import dev.assetmanagerd.vm.v1.HostState;
+import dev.assetmanagerd.vm.v1.ListVmsRequest;
+import dev.assetmanagerd.vm.v1.Owner;
+import dev.assetmanagerd.vm.v1.PendingSave;
+import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Reads and writes VM records, including deleted ones. Empty if the format level predates VMs. */
+public record VmRows(Sql sql, int formatLevel, long clockMillis) {
+  public static final int DEFAULT_KEEP = 2;
+
+  /** A VM from before this table has an empty record until it changes. */
+  public static final TableDefinition TABLE =
+      TableDefinition.table(
+          FormatFeature.VMS,
+          "vms",
+          "SELECT name, ends_at, pending, record, owner, host, sequence, noted FROM vms ORDER BY name",
+          "TIIBTTII",
+          """
+          CREATE TABLE vms (
+            name TEXT NOT NULL PRIMARY KEY,
+            ends_at INTEGER NOT NULL,
+            pending INTEGER NOT NULL,
+            record BLOB NOT NULL,
+            owner TEXT NOT NULL DEFAULT '',
+            host TEXT NOT NULL DEFAULT '',
+            sequence INTEGER NOT NULL DEFAULT 1,
+            noted INTEGER NOT NULL DEFAULT 0
+          ) STRICT
+          """,
+          "CREATE INDEX vms_by_end ON vms (ends_at, name)",
+          "CREATE INDEX vms_pending ON vms (name) WHERE pending > 0",
+          "CREATE INDEX vms_by_owner ON vms (owner, name) WHERE owner <> ''",
+          "CREATE INDEX vms_unnoted ON vms (name) WHERE sequence > noted",
+          "INSERT INTO vms (name, ends_at, pending, record) SELECT vm, max(expires_at), 0, x'' FROM snapshots WHERE vm <> '' GROUP BY vm");
+
+  public static final TableDefinition LABELS =
+      TableDefinition.table(
+          FormatFeature.VMS,
+          "vm_labels",
+          "SELECT name, key, value FROM vm_labels ORDER BY name, key",
+          "TTT",
+          "CREATE TABLE vm_labels (name TEXT NOT NULL REFERENCES vms (name) ON DELETE CASCADE, key TEXT NOT NULL, value TEXT NOT NULL, PRIMARY KEY (name, key)) STRICT, WITHOUT ROWID",
+          "CREATE INDEX vm_labels_by_label ON vm_labels (key, value, name)",
+          """
+          INSERT INTO vm_labels SELECT name, key, value FROM vms CROSS JOIN asset_labels
+            ON asset_id = (SELECT id FROM snapshots WHERE vm = name ORDER BY number DESC, id DESC LIMIT 1)
+          """);
+
+  private static final int MAX_ENDED_CLAIMS = 32;
+
+  public VmRows(Sql sql, EntryContext time) {
+    this(sql, time.formatLevel(), time.clockMillis());
+  }
+
+  public SaveRows snapshots() {
+    return new SaveRows(sql, formatLevel, clockMillis);
+  }
+
+  public RecoveryRecordRows recoveryRecords() {
+    return new RecoveryRecordRows(sql, formatLevel, clockMillis);
+  }
+
+  /** Returns a VM's record, even if the VM is deleted. */
+  public Optional<VmRecord> find(String name) {
+    return !FormatFeature.VMS.isIn(formatLevel)
+        ? Optional.empty()
+        : sql.first(
+                "SELECT record, ends_at FROM vms WHERE name = ?",
+                row ->
+                    ProtobufColumns.decoded(VmRecord.parser(), row.bytes(1)).toBuilder()
+                        .setEndsAt(row.integer(2)),
+                name)
+            .map(
+                vm -> {
+                  if (!vm.hasOptions()) {
+                    fillFromSnapshots(name, vm);
+                  }
+                  if (vm.getManaged() && !vm.getDeleted() && vm.getEndsAt() <= clockMillis) {
+                    markDeleted(vm);
+                  }
+                  return vm.build();
+                });
+  }
+
+  private void fillFromSnapshots(String name, VmRecord.Builder vm) {
+    VmOptions.Builder options = vm.getOptionsBuilder().setKeep(snapshots().kept(name).size());
+    sql.each(
+        "SELECT key, value FROM vm_labels WHERE name = ?",
+        row -> options.putLabels(row.text(1), row.text(2)),
+        name);
+    for (String id : Lists.reverse(snapshots().of(name))) {
+      SnapshotRecord snapshot = snapshots().find(id).orElseThrow();
+      options.setTtlSeconds(snapshot.getTtlMillis() / 1000);
+      vm.setRevision(snapshot.getNumber());
+      if (vm.getCreatedAt() == 0) {
+        // The asset may be gone, because a deletion removes it before the save's row.
+        AssetRows.find(sql, id).ifPresent(set -> vm.setCreatedAt(set.getCreatedAt()));
+      }
+    }
+  }
+
+  public Optional<VmRecord> live(String name) {
+    return find(name).filter(vm -> vm.getEndsAt() > clockMillis);
+  }
+
+  /** Returns a VM's record, or an empty record if the name is unknown. */
+  public VmRecord get(String name) {
+    return find(name).orElse(VmRecord.getDefaultInstance());
+  }
+
+  /** Returns a VM's revision. It is at least 1, because callers send 0 for "unknown". */
+  public long revision(String name) {
+    return Math.max(1, get(name).getRevision());
+  }
+
+  /** Explains why a VM is in use, by an owner or a pending save; empty if it is not. */
+  public static Optional<String> busy(String name, VmRecord vm) {
+    return VmLocationText.busy(name, vm.getOwner(), pending(vm));
+  }
+
+  public static List<PendingSave> pending(VmRecordOrBuilder vm) {
+    return vm.getPendingList().stream()
+        .map(
+            reported -> {
+              boolean unclaimed =
+                  vm.getManaged()
+                      ? !vm.hasOwner() || reported.getClaim() != vm.getClaim()
+                      : reported.getClaim() != 0;
+              return reported.getSave().toBuilder()
+                  .setLost(reported.getSave().getLost() || unclaimed)
+                  .build();
+            })
+        .toList();
+  }
+
+  /** Returns the sorted names of the matching VMs, starting after the request's page token. */
+  public List<String> names(ListVmsRequest filter, int limit) {
+    List<Object> arguments =
+        new ArrayList<>(List.of(filter.getPageToken(), clockMillis, filter.getSearch()));
+    StringBuilder query =
+        new StringBuilder(
+            "SELECT name FROM vms WHERE name > ? AND +ends_at "
+                + (filter.getDeleted() ? "<=" : ">")
+                + " ? AND instr(lower(name), lower(?)) > 0");
+    filter
+        .getLabelsMap()
+        .forEach(
+            (key, value) -> {
+              query.append(" AND name IN (SELECT name FROM vm_labels WHERE key = ? AND value = ?)");
+              arguments.addAll(List.of(key, value));
+            });
+    if (!filter.getOwner().isEmpty()) {
+      query.append(" AND owner <> '' AND owner = ?");
+      arguments.add(filter.getOwner());
+    }
+    if (filter.hasOwned()) {
+      query.append(filter.getOwned() ? " AND owner <> ''" : " AND owner = ''");
+    }
+    arguments.add(limit);
+    return sql.list(
+        query + (filter.getPending() ? " AND pending > 0" : "") + " ORDER BY name LIMIT ?",
+        row -> row.text(1),
+        arguments.toArray());
+  }
+
+  /** The number of VMs that are neither deleted nor expired. */
+  public long count() {
+    return FormatFeature.VMS.isIn(formatLevel)
+        ? sql.integer("SELECT count(*) FROM vms WHERE ends_at > ?", clockMillis)
+        : 0;
+  }
+
+  /** The number of assets that are saves of VMs. */
+  public long countSaves() {
+    return FormatFeature.SNAPSHOTS.isIn(formatLevel)
+        ? sql.integer(
+            "SELECT count(*) FROM snapshots CROSS JOIN assets USING (id) WHERE vm > '' AND status <> 3")
+        : 0;
+  }
+
+  /** How many VMs each host owns. */
+  public Map<String, Integer> owners() {
+    Map<String, Integer> counts = new TreeMap<>();
+    if (FormatFeature.VMS.isIn(formatLevel)) {
+      sql.each(
+          "SELECT owner, count(*) FROM vms INDEXED BY vms_by_owner WHERE owner <> '' GROUP BY owner",
+          row -> counts.put(row.text(1), row.small(2)));
+    }
+    return counts;
+  }
+
+  /** Lists the VMs with a pending save that can still become durable, oldest first. */
+  public List<PendingVm> pendingOnHosts() {
+    if (!FormatFeature.VMS.isIn(formatLevel)) {
+      return List.of();
+    }
+    List<PendingVm> all = new ArrayList<>();
+    for (String name :
+        sql.list(
+            "SELECT name FROM vms INDEXED BY vms_pending WHERE pending > 0", row -> row.text(1))) {
+      Map<String, Long> oldest = new TreeMap<>();
+      pending(get(name)).stream()
+          .filter(save -> !save.getLost())
+          .forEach(save -> oldest.merge(save.getHost(), save.getAcceptedAt(), Math::min));
+      oldest.forEach(
+          (host, time) ->
+              all.add(
+                  PendingVm.newBuilder().setHost(host).setVm(name).setAcceptedAt(time).build()));
+    }
+    all.sort(Comparator.comparingLong(PendingVm::getAcceptedAt));
+    return all;
+  }
+
+  /** Begins the record of a new VM, which shares nothing with an earlier one of its name. */
+  public VmRecord.Builder begin(String name, long wallSeconds) {
+    VmRecord old = get(name);
+    long revision = Math.max(1, old.getRevision());
+    sql.update("UPDATE snapshots SET expires_at = 0 WHERE vm = ?", name);
+
+    return VmRecord.newBuilder()
+        .setRevision(revision)
+        .setFirstNumber(Math.max(revision + 1, clockMillis))
+        .setDeletedRevision(old.getDeletedRevision())
+        .addAllEndedClaims(old.getEndedClaimsList())
+        .addAllFormerOwners(old.getFormerOwnersList())
+        .setCreatedAt(wallSeconds)
+        .setEndsAt(Long.MAX_VALUE)
+        .setOptions(VmOptions.getDefaultInstance());
+  }
+
+  /** Distinguishes a VM from earlier and later ones of the same name. */
+  public static String uid(String name, VmRecordOrBuilder vm) {
+    return VmLocationText.uid(name, vm.getFirstNumber(), vm.getCreatedAt());
+  }
+
+  /** What this registry remembers of a host's claim. */
+  public ClaimHistory history(HostState state) {
+    String name = state.getName();
+    VmRecord vm = get(name);
+    VmVersionVector ancestry = recoveryRecords().ancestry().of(name);
+    boolean truncated = vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS;
+    // If the VM descends from a state in which the claim held, then the registry has seen its end.
+    boolean forgotten =
+        truncated
+            && vm.getClaim() != state.getClaim()
+            && state.getHeldEpoch() != 0
+            && ancestry.includes(
+                VmVersionVector.version(state.getHeldEpoch(), state.getHeldSequence()));
+    return ClaimHistory.newBuilder()
+        .setEnded(forgotten || vm.getEndedClaimsList().contains(state.getClaim()))
+        .setTruncated(truncated)
+        .setEpoch(ancestry.versions().isEmpty() ? 0 : ancestry.latest().getEpoch())
+        .setRegistry(recoveryRecords().owner().map(StoreOwner::getMarker).orElse(""))
+        .setSequence(
+            recoveryRecords().state(name).map(RecoveryRecordRows.State::sequence).orElse(0L))
+        .setFirstRevision(vm.getDeletedRevision())
+        .setSupportsRuns(FormatFeature.VM_RUNS.isIn(formatLevel))
+        .build();
+  }
+
+  /** Returns the reason if a forced release does not match the VM's current owner. */
+  public static Optional<String> otherOwner(ForceRelease command, VmRecord vm) {
+    Owner owner = vm.getOwner();
+    boolean meant =
+        OwnershipTokens.permits(command.getOwnershipToken(), vm.getClaim(), owner.getRun())
+            && (command.getDirectory().isEmpty()
+                || components(command.getDirectory()).equals(components(owner.getDirectory())));
+    return meant || !vm.hasOwner()
+        ? Optional.empty()
+        : Optional.of(
+            "the run that this release names has ended. The owner of the VM \"%s\" is now %s"
+                .formatted(command.getName(), VmLocationText.owner(owner)));
+  }
+
+  private static List<String> components(String path) {
+    return Splitter.on('/').omitEmptyStrings().splitToList(path);
+  }
+
+  /** The hosts that own a VM, or were the last to own one. */
+  public List<String> hosts() {
+    return sql.list(
+        "SELECT DISTINCT iif(owner = '', host, owner) FROM vms WHERE host <> '' AND ends_at > ?",
+        row -> row.text(1),
+        clockMillis);
+  }
+
+  /** Records that a claim has ended, and clears the VM's owner if it was the current claim. */
+  public static void endClaim(VmRecord.Builder vm, long claim) {
+    if (claim == vm.getClaim()) {
+      vm.clearOwner().clearClaim().clearSaveNumber();
+    }
+    if (claim != 0 && !vm.getEndedClaimsList().contains(claim)) {
+      List<Long> earlier = vm.getEndedClaimsList().stream().limit(MAX_ENDED_CLAIMS - 1).toList();
+      vm.clearEndedClaims().addEndedClaims(claim).addAllEndedClaims(earlier);
+    }
+  }
+
+  /**
+   * Deletes a VM. Its saves get the expiry time -1, to distinguish them from replaced saves (0).
+   */
+  public void delete(String name) {
+    VmRecord.Builder vm = get(name).toBuilder();
+    sql.update(
+        "UPDATE snapshots SET expires_at = -1 WHERE vm = ? AND expires_at > ?", name, clockMillis);
+    markDeleted(vm);
+    put(name, vm.setEndsAt(clockMillis));
+  }
+
+  public static void markDeleted(VmRecord.Builder vm) {
+    long revision = Math.max(1, vm.getRevision()) + 1;
+    endClaim(vm, vm.getClaim());
+    vm.setDeleted(true).setRevision(revision).setDeletedRevision(revision).clearPending();
+  }
+
+  /** Returns the record with its deletion undone, so that its hosts' saves are accepted again. */
+  public static VmRecord.Builder undeleted(VmRecord vm) {
+    return vm.toBuilder()
+        .clearDeleted()
+        .clearDeletedSaves()
+        .setDeletedRevision(vm.getDeleted() ? vm.getFirstNumber() : vm.getDeletedRevision());
+  }
+
+  /** Stores a VM and restarts its TTL. A VM does not expire while it has an owner. */
+  public void renew(String name, VmRecord.Builder vm) {
+    long ttl =
+        vm.hasOwner() ? 0 : LongMath.saturatedMultiply(vm.getOptions().getTtlSeconds(), 1000);
+    long end = ttl > 0 ? EntryContext.after(clockMillis, ttl) : Long.MAX_VALUE;
+    snapshots().keepUntil(name, end);
+    put(name, vm.setEndsAt(end));
+  }
+
+  /** Stores a VM. An unmanaged VM exists only as long as it has a retained or pending save. */
+  public void put(String name, VmRecord.Builder vm) {
+    long end = vm.getEndsAt();
+    if (!vm.getManaged() && !vm.getDeleted()) {
+      end = sql.integer("SELECT coalesce(max(expires_at), 0) FROM snapshots WHERE vm = ?", name);
+      if (end <= clockMillis) {
+        end = pending(vm).stream().allMatch(PendingSave::getLost) ? clockMillis : Long.MAX_VALUE;
+      }
+    }
+    Map<String, String> labels = vm.getOptionsBuilder().getLabelsMap();
+    boolean relabelled = !get(name).getOptions().getLabelsMap().equals(labels);
+    VmRecord stored = vm.clone().clearEndsAt().build();
+    boolean sameNote =
+        sql.first(
+                "SELECT record FROM vms WHERE name = ?",
+                row -> ProtobufColumns.decoded(VmRecord.parser(), row.bytes(1)),
+                name)
+            .filter(
+                old ->
+                    RecoveryRecordRows.essentials(old)
+                        .equals(RecoveryRecordRows.essentials(stored)))
+            .isPresent();
+    sql.update(
+        "INSERT INTO vms (name, ends_at, pending, record, owner, host) VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE SET ends_at = ?2, pending = ?3, record = ?4, owner = ?5, host = ?6",
+        name,
+        end,
+        vm.getPendingCount(),
+        ProtobufColumns.encoded(stored),
+        vm.getOwner().getHost(),
+        vm.getHost());
+    if (!sameNote) {
+      recoveryRecords().changed(name);
+    }
+    if (relabelled) {
+      sql.update("DELETE FROM vm_labels WHERE name = ?", name);
+      labels.forEach(
+          (key, value) ->
+              sql.updateOne("INSERT INTO vm_labels VALUES (?, ?, ?)", name, key, value));
+    }
+  }
+}

@@ -1,0 +1,146 @@
+package dev.assetmanagerd.storage.blob;
+
+import java.nio.CharBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Checks the syntax of a location in a store of files: a relative path of plain names, or an
+ * absolute path under the store's root.
+ *
+ * <p>Unusual spellings are refused instead of normalised. So a blob has only one relative path, and
+ * later checks need not think of other spellings.
+ */
+public final class BlobLocationSyntax {
+  private static final int MAX_BYTES = 1024;
+  private static final int MAX_NAME_BYTES = 255; // NAME_MAX of all file systems of interest
+
+  private static final Pattern ULID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");
+  private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,254}");
+
+  private BlobLocationSyntax() {}
+
+  public static boolean isUlid(String id) {
+    return ULID.matcher(id).matches();
+  }
+
+  /** Checks the id of an upload or of a part before it becomes a path segment. */
+  public static String requireUlid(String id) {
+    if (!isUlid(id)) {
+      throw new IllegalArgumentException("an id of " + id.length() + " characters is not a ULID");
+    }
+    return id;
+  }
+
+  /** Checks the name of a file that is not a blob. */
+  public static String requirePlainName(String name) {
+    if (!PLAIN_NAME.matcher(name).matches()) {
+      throw new IllegalArgumentException(
+          "\""
+              + name
+              + "\" is not a plain name: use up to 255 letters, digits, '.', '_' and '-',"
+              + " starting with a letter or digit");
+    }
+    return name;
+  }
+
+  /**
+   * Checks a location in a store that has no absolute paths.
+   *
+   * @throws InvalidLocationException naming the rule that it breaks
+   */
+  public static void check(String location) throws InvalidLocationException {
+    relative(location, List.of());
+  }
+
+  /**
+   * Returns the location relative to the root.
+   *
+   * @param roots the spellings of the root that an absolute location may begin with
+   */
+  static String relative(String location, List<Path> roots) throws InvalidLocationException {
+    checkCharacters(location);
+    String relative = location.startsWith("/") ? stripRoot(location, roots) : location;
+    for (String name : relative.split("/", -1)) {
+      checkName(location, name);
+    }
+    return relative;
+  }
+
+  static boolean isUnprintable(int codePoint) {
+    return switch (Character.getType(codePoint)) {
+      case Character.CONTROL,
+          Character.FORMAT,
+          Character.SURROGATE,
+          Character.LINE_SEPARATOR,
+          Character.PARAGRAPH_SEPARATOR ->
+          true;
+      default -> false;
+    };
+  }
+
+  private static void checkCharacters(String location) throws InvalidLocationException {
+    if (location.isEmpty()) {
+      throw new InvalidLocationException(location, "is empty");
+    }
+    if (bytes(location, location) > MAX_BYTES) {
+      throw new InvalidLocationException(location, "is longer than " + MAX_BYTES + " bytes");
+    }
+    if (location.codePoints().anyMatch(BlobLocationSyntax::isUnprintable)) {
+      throw new InvalidLocationException(location, "has a control or formatting character");
+    }
+    if (location.indexOf('\\') >= 0) {
+      throw new InvalidLocationException(location, "has a backslash");
+    }
+  }
+
+  private static void checkName(String location, String name) throws InvalidLocationException {
+    if (name.isEmpty()) {
+      throw new InvalidLocationException(location, "has an empty path segment");
+    }
+    if (name.startsWith(".")) {
+      // "." and ".." lead elsewhere; hidden names are the store's own and the NFS client's.
+      throw new InvalidLocationException(location, "has a path segment that begins with a dot");
+    }
+    if (bytes(location, name) > MAX_NAME_BYTES) {
+      throw new InvalidLocationException(
+          location, "has a path segment longer than " + MAX_NAME_BYTES + " bytes");
+    }
+  }
+
+  private static String stripRoot(String location, List<Path> roots)
+      throws InvalidLocationException {
+    for (String name : location.substring(1).split("/", -1)) {
+      if (name.isEmpty() || name.equals(".") || name.equals("..")) {
+        throw new InvalidLocationException(location, "has an empty, . or .. path segment");
+      }
+    }
+    Path path = path(location);
+    for (Path root : roots) {
+      if (path.startsWith(root) && !path.equals(root)) {
+        return root.relativize(path).toString();
+      }
+    }
+    throw new InvalidLocationException(location, "is an absolute path outside the store");
+  }
+
+  private static Path path(String location) throws InvalidLocationException {
+    try {
+      return Path.of(location);
+    } catch (InvalidPathException e) {
+      throw new InvalidLocationException(location, "is not a valid path: " + e.getReason());
+    }
+  }
+
+  private static int bytes(String location, String text) throws InvalidLocationException {
+    try {
+      return StandardCharsets.UTF_8.newEncoder().encode(CharBuffer.wrap(text)).remaining();
+    } catch (CharacterCodingException e) {
+      throw new InvalidLocationException(location, "is not well-formed Unicode");
+    }
+  }
+}

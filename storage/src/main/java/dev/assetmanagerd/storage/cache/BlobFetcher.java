@@ -1,0 +1,99 @@
+package dev.assetmanagerd.storage.cache;
+
+import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
+
+/**
+ * Gets one blob into the cache: verifies the existing file, or reserves space and downloads it.
+ * Thread-safe.
+ */
+final class BlobFetcher {
+  private final CacheFiles files;
+  private final CacheContents contents;
+  private final CacheEvictionPolicy space;
+  private final CacheVerifier verifier;
+  private final BlobCacheOptions options;
+  private final CacheCounters counters;
+  private final ExecutorService ranges;
+  private final LongSupplier nanoClock;
+
+  /**
+   * @param ranges threads that read from sources
+   */
+  BlobFetcher(
+      CacheFiles files,
+      CacheContents contents,
+      CacheEvictionPolicy space,
+      CacheVerifier verifier,
+      BlobCacheOptions options,
+      CacheCounters counters,
+      ExecutorService ranges,
+      LongSupplier nanoClock) {
+    this.files = files;
+    this.contents = contents;
+    this.space = space;
+    this.verifier = verifier;
+    this.options = options;
+    this.counters = counters;
+    this.ranges = ranges;
+    this.nanoClock = nanoClock;
+  }
+
+  /** Runs a fetch. The caller holds the resulting entry. */
+  CacheEntry run(InFlightFetch flight) throws IOException, InterruptedException {
+    Optional<CacheEntry> there = contents.holdVerified(flight.digest, flight.sparseDigest);
+    if (there.isEmpty()) {
+      there = verified(flight);
+    }
+    return there.isPresent() ? there.get() : fetch(flight);
+  }
+
+  private Optional<CacheEntry> verified(InFlightFetch flight) throws IOException {
+    Optional<CacheEntry> there = contents.hold(flight.digest, true);
+    if (there.isEmpty()) {
+      return there;
+    }
+    boolean right = false;
+    try {
+      right = verifier.verify(there.get(), flight.sparseDigest, bytes -> {}) == Recheck.RIGHT;
+      return right ? there : Optional.empty();
+    } catch (IOException e) {
+      throw new CacheDiskException("cannot read a cached file to verify its checksum", e);
+    } finally {
+      if (!right) {
+        contents.release(there.get());
+      }
+    }
+  }
+
+  private CacheEntry fetch(InFlightFetch flight) throws IOException, InterruptedException {
+    counters.fetches.increment();
+    counters.runningFetches.incrementAndGet();
+    try (BlockReuseHints hints =
+        new BlockReuseHints(flight, files, contents, ranges, this::recheck)) {
+      return new BlobDownload(
+              flight, hints, files, contents, space, options, counters, ranges, nanoClock)
+          .run();
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      counters.failedFetches.increment();
+      throw e;
+    } finally {
+      counters.runningFetches.decrementAndGet();
+    }
+  }
+
+  /** Verifies a file again in the background, because one of its blocks did not match its index. */
+  private void recheck(CacheEntry entry) {
+    contents.markSuspect(entry);
+    new BlockIndexFiles(files).delete(entry.digest);
+    try {
+      var unused = ranges.submit(() -> verifier.verify(entry, bytes -> {}));
+    } catch (RejectedExecutionException e) {
+      // The next caller that needs the file verifies it.
+    }
+  }
+}

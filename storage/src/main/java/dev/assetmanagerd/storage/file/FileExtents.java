@@ -1,0 +1,209 @@
+package dev.assetmanagerd.storage.file;
+
+import com.sun.jna.LastErrorException;
+import com.sun.jna.Native;
+import com.sun.jna.NativeLong;
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * Asks the file system where the blocks of a file are, with {@code ioctl(FS_IOC_FIEMAP)}.
+ * Thread-safe; blocks.
+ */
+public final class FileExtents {
+  // From linux/fiemap.h. The structures are read as little-endian words of 64 bits.
+  private static final NativeLong FIEMAP = new NativeLong(0xC020660BL);
+  private static final int FLUSH_FIRST = 1;
+  private static final int LAST = 1;
+  private static final int UNWRITTEN = 0x800;
+  private static final int SHARED = 0x2000;
+  private static final int HEAD_WORDS = 4;
+  private static final int EXTENT_WORDS = 7;
+  private static final int BATCH = 512;
+
+  static {
+    if (LibC.INSTANCE != null) {
+      Native.register(FileExtents.class, "c");
+    }
+  }
+
+  /**
+   * @param shift the address on the device minus the offset in the file
+   */
+  private record Extent(long start, long end, long shift, int flags) {}
+
+  private static final Extent END = new Extent(Long.MAX_VALUE, Long.MAX_VALUE, 0, 0);
+
+  private FileExtents() {}
+
+  private static native int ioctl(int fd, NativeLong request, long[] map) throws LastErrorException;
+
+  /** Counts a file's extents; 0 if the file system cannot report them. */
+  public static long count(Path file) {
+    try (Cursor extents = new Cursor(file)) {
+      return extents.query(0, 0, 0);
+    } catch (IOException e) {
+      return 0;
+    }
+  }
+
+  /** Whether a file has preallocated blocks that nobody has written. Flushes the file. */
+  public static boolean hasUnwritten(Path file) throws IOException {
+    try (Cursor extents = new Cursor(file)) {
+      for (Extent one = extents.from(0); !one.equals(END); one = extents.from(one.end())) {
+        if ((one.flags() & UNWRITTEN) != 0) {
+          return true;
+        }
+      }
+      return false;
+    }
+  }
+
+  /** Lists the written extents in a range, cut to that range. Flushes the file. */
+  static void forEachWritten(Path file, Data range, Consumer<Data> action) throws IOException {
+    try (Cursor extents = new Cursor(file)) {
+      for (Extent one = extents.from(range.start());
+          one.start() < range.end();
+          one = extents.from(one.end())) {
+        if ((one.flags() & UNWRITTEN) == 0) {
+          action.accept(
+              new Data(Math.max(range.start(), one.start()), Math.min(range.end(), one.end())));
+        }
+      }
+    }
+  }
+
+  /** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
+  public static boolean areWritten(Path file, List<Data> ranges) {
+    try (Cursor extents = new Cursor(file)) {
+      for (Data range : ranges) {
+        for (long at = range.start(); at < range.end(); ) {
+          Extent one = extents.from(at);
+          if (one.start() > at || (one.flags() & ~SHARED) != 0) {
+            return false;
+          }
+          at = one.end();
+        }
+      }
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Returns the pages in which two files of one size may differ: all but their common holes and the
+   * blocks that they share. Nobody may be able to write to either file. Empty unless both are on
+   * one XFS; elsewhere, equal addresses need not mean equal bytes.
+   */
+  public static Optional<List<Data>> differences(Path first, Path second) {
+    try (Cursor ofFirst = new Cursor(first);
+        Cursor ofSecond = new Cursor(second)) {
+      if (DiskStat.of(first).filter(DiskStat::isXfs).isEmpty()
+          || !Files.readAttributes(first, "unix:dev,size")
+              .equals(Files.readAttributes(second, "unix:dev,size"))) {
+        return Optional.empty();
+      }
+      long size = Files.size(first);
+      List<Data> pages = new ByteRangeList();
+      for (long at = 0; at < size; ) {
+        Extent one = ofFirst.from(at);
+        Extent other = ofSecond.from(at);
+        boolean inOne = one.start() <= at;
+        boolean inOther = other.start() <= at;
+        long end =
+            Math.min(
+                size,
+                Math.min(inOne ? one.end() : one.start(), inOther ? other.end() : other.start()));
+        boolean shared =
+            inOne
+                && inOther
+                && one.shift() == other.shift()
+                && one.flags() == SHARED
+                && other.flags() == SHARED;
+        if ((inOne || inOther) && !shared) {
+          long start = at - at % SparseFiles.BLOCK_BYTES;
+          end = Math.min(size, end + Math.floorMod(-end, SparseFiles.BLOCK_BYTES));
+          int last = pages.size() - 1;
+          if (last >= 0 && pages.get(last).end() == start) {
+            pages.set(last, new Data(pages.get(last).start(), end));
+          } else {
+            pages.add(new Data(start, end));
+          }
+        }
+        at = end;
+      }
+      return Optional.of(pages);
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Goes forward through the extents of a file. */
+  private static final class Cursor implements Closeable {
+    private final long[] map = new long[HEAD_WORDS + BATCH * EXTENT_WORDS];
+    private final int fd;
+    private Extent current = new Extent(0, 0, 0, 0);
+    private int count;
+    private int next;
+
+    Cursor(Path file) throws IOException {
+      LibC libC = LibC.INSTANCE;
+      if (libC == null || !ByteOrder.nativeOrder().equals(ByteOrder.LITTLE_ENDIAN)) {
+        throw new IOException(
+            "a file's extents (its block layout on disk) cannot be read on this platform");
+      }
+      try {
+        fd = libC.open(file.toString(), LibC.O_RDONLY | LibC.O_CLOEXEC);
+      } catch (LastErrorException e) {
+        throw new IOException(e);
+      }
+    }
+
+    /** The first extent that ends after an offset. */
+    Extent from(long offset) throws IOException {
+      while (current.end() <= offset) {
+        if (next == count) {
+          count = query(offset, FLUSH_FIRST, BATCH);
+          next = 0;
+        }
+        int at = HEAD_WORDS + next++ * EXTENT_WORDS;
+        current =
+            count == 0
+                ? END
+                : new Extent(
+                    map[at],
+                    map[at] + map[at + 2],
+                    map[at + 1] - map[at],
+                    (int) map[at + 5] & ~LAST);
+      }
+      return current;
+    }
+
+    int query(long offset, int flags, int limit) throws IOException {
+      map[0] = offset;
+      map[1] = Long.MAX_VALUE - offset;
+      map[2] = flags;
+      map[3] = limit;
+      try {
+        ioctl(fd, FIEMAP, map);
+      } catch (LastErrorException e) {
+        throw new IOException(e);
+      }
+      return (int) (map[2] >>> Integer.SIZE);
+    }
+
+    @Override
+    public void close() {
+      Objects.requireNonNull(LibC.INSTANCE).close(fd);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+package dev.assetmanagerd.storage.place;
+
+import dev.assetmanagerd.storage.file.FileModes;
+import dev.assetmanagerd.storage.file.LibC;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/**
+ * Lets VMs of different users share a blob that nobody else may read. Each user gets an entry in
+ * its POSIX ACL.
+ */
+public final class PrivateBlobSharing {
+  static final Set<PosixFilePermission> OWNER_READS =
+      PosixFilePermissions.fromString(FileModes.SECRET);
+  static final Set<PosixFilePermission> OWNER_WRITES = PosixFilePermissions.fromString("rw-------");
+
+  /** With an ACL, the bits of the group show its mask. */
+  private static final Set<PosixFilePermission> WITH_ACL =
+      PosixFilePermissions.fromString("r--r-----");
+
+  // The format is that of linux/posix_acl_xattr.h. An entry has a tag, permissions and an id.
+  private static final String ATTRIBUTE = "system.posix_acl_access";
+  private static final int VERSION = 2;
+  private static final int ENTRY_BYTES = 8;
+  private static final int MAX_BYTES = 16 << 10;
+  private static final short OWNER = 1;
+  private static final short USER = 2;
+  private static final short GROUP = 4;
+  private static final short MASK = 0x10;
+  private static final short OTHERS = 0x20;
+  private static final short READ = 4;
+  private static final short NOTHING = 0;
+
+  private PrivateBlobSharing() {}
+
+  static boolean isSecret(Inode blob) {
+    return HardLinkPolicy.isOurs(blob)
+        && (blob.permissions().equals(OWNER_READS) || blob.permissions().equals(WITH_ACL));
+  }
+
+  /**
+   * Grants a user read access through a new hard link. If no other VM links the blob, earlier
+   * users' access is revoked.
+   *
+   * @return false if the file system has no ACLs, or the ACL is full
+   */
+  static synchronized boolean grant(Path link, int uid) throws IOException {
+    LibC libC = LibC.INSTANCE;
+    if (libC == null) {
+      return false;
+    }
+    byte[] bytes = new byte[MAX_BYTES + ENTRY_BYTES];
+    ByteBuffer acl = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    long length =
+        FileStager.source(link).links() > 2
+            ? libC.getxattr(link.toString(), ATTRIBUTE, bytes, MAX_BYTES)
+            : 0;
+    Set<Integer> users = new TreeSet<>();
+    for (int at = Integer.BYTES; at < length; at += ENTRY_BYTES) {
+      if (acl.getShort(at) == USER) {
+        users.add(acl.getInt(at + Integer.BYTES));
+      }
+    }
+    return !users.add(uid) || allow(libC, link, users);
+  }
+
+  /** A VM's file that may be a link to a secret blob, and the VM's user. */
+  public record Reader(Path link, OptionalInt uid) {}
+
+  /**
+   * Revokes read access from all users except those whose links still exist. Returns false, and
+   * changes nothing, while the file has other links: a VM is being prepared, or its directory was
+   * renamed.
+   *
+   * @param blob its name in the cache, which may be gone
+   * @param identity of the file
+   */
+  public static synchronized boolean keepOnly(Path blob, String identity, List<Reader> readers)
+      throws IOException {
+    LibC libC = LibC.INSTANCE;
+    try (PathHandles held = new PathHandles()) {
+      PathHandle file = null;
+      int unknownLinks = 0;
+      Set<Integer> users = new TreeSet<>();
+      for (Reader reader :
+          Stream.concat(Stream.of(new Reader(blob, OptionalInt.empty())), readers.stream())
+              .toList()) {
+        PathHandle link = PathHandle.ofAny(reader.link(), reader.link());
+        if (link != null && VmFiles.identity(held.add(link)).equals(identity)) {
+          if (file == null) {
+            file = link;
+            unknownLinks = link.inode().links();
+          }
+          unknownLinks--;
+          reader.uid().ifPresent(users::add);
+        }
+      }
+      return libC == null
+          || file == null
+          || !isSecret(file.inode())
+          || (unknownLinks <= 0 && allow(libC, file.path(), users));
+    }
+  }
+
+  private static boolean allow(LibC libC, Path link, Set<Integer> users) {
+    byte[] bytes = new byte[Integer.BYTES + (users.size() + 4) * ENTRY_BYTES];
+    ByteBuffer acl = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    acl.putInt(VERSION).putShort(OWNER).putShort(READ).putInt(-1);
+    users.forEach(user -> acl.putShort(USER).putShort(READ).putInt(user));
+    acl.putShort(GROUP).putShort(NOTHING).putInt(-1);
+    acl.putShort(MASK).putShort(READ).putInt(-1);
+    acl.putShort(OTHERS).putShort(NOTHING).putInt(-1);
+    return acl.position() <= MAX_BYTES
+        && libC.setxattr(link.toString(), ATTRIBUTE, bytes, acl.position(), 0) == 0;
+  }
+}

@@ -1,0 +1,85 @@
+package dev.assetmanagerd.storage.s3;
+
+import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.Sha256;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Base64;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.services.s3.model.ChecksumType;
+import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
+
+/**
+ * What the store reports about an object.
+ *
+ * @param sizeBytes its size
+ * @param etag changes with the content; empty if the store has none
+ * @param lastModified in whole seconds
+ * @param sha256 checksum in base64; of the object, or of the checksums of its parts
+ * @param ofWhole whether the store says that the checksum is of the whole object
+ */
+record S3ObjectMetadata(
+    long sizeBytes, String etag, Instant lastModified, Optional<String> sha256, boolean ofWhole) {
+  private static final int SHA256_BYTES = 32;
+
+  static S3ObjectMetadata of(HeadObjectResponse head) {
+    Long size = head.contentLength();
+    return new S3ObjectMetadata(
+        size == null ? 0 : size,
+        orElse(head.eTag(), ""),
+        inSeconds(head.lastModified()),
+        Optional.ofNullable(head.checksumSHA256()),
+        isOfWhole(head));
+  }
+
+  /** Truncates a time to whole seconds, because listings are more precise than HEAD responses. */
+  static Instant inSeconds(@Nullable Instant time) {
+    return orElse(time, Instant.EPOCH).truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /**
+   * Whether the checksum covers the whole object. If the store reports no checksum type, the ETag
+   * decides, because multipart uploads give it a suffix.
+   */
+  private static boolean isOfWhole(HeadObjectResponse head) {
+    return head.checksumType() == null
+        ? orElse(head.eTag(), "").matches("\"?\\p{XDigit}{32}\"?")
+        : head.checksumType() == ChecksumType.FULL_OBJECT;
+  }
+
+  /**
+   * Describes the object as a blob.
+   *
+   * @param attested whether the store checks digests; otherwise the checksum proves nothing
+   */
+  BlobStat stat(String location, boolean attested) {
+    return new BlobStat(location, sizeBytes, lastModified, attested ? digest() : Optional.empty());
+  }
+
+  /**
+   * Returns the SHA-256 of the whole object, if the store says that it is. Some stores report the
+   * checksum of the parts in the same form.
+   */
+  Optional<Sha256> digest() {
+    return ofWhole ? sha256.flatMap(S3ObjectMetadata::decode) : Optional.empty();
+  }
+
+  /** Returns whether the object can be this blob, as far as the store knows its size and digest. */
+  boolean mayBe(Sha256 digest, long size) {
+    return sizeBytes == size && digest().orElse(digest).equals(digest);
+  }
+
+  private static Optional<Sha256> decode(String base64) {
+    try {
+      byte[] bytes = Base64.getDecoder().decode(base64);
+      return bytes.length == SHA256_BYTES ? Optional.of(Sha256.of(bytes)) : Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static <T> T orElse(@Nullable T value, T otherwise) {
+    return value == null ? otherwise : value;
+  }
+}

@@ -1,9 +1,0 @@
-package dev.assetmanagerd.storage.scrub;
-
-/** What is scrubbed. */
-public enum ScrubPlace {
-  /** This node's cache. */
-  CACHE,
-  /** The shared store. */
-  STORE
-}
