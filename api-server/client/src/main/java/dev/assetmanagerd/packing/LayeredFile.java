@@ -34,7 +34,7 @@ public final class LayeredFile {
   /**
    * The pages in which a file differs from another.
    *
-   * @param crc the {@link SparseCrc} of the file as it was compared
+   * @param crc the {@code SparseCrc} of the file as it was compared
    */
   public record Changes(List<Data> ranges, int crc) {}
 
@@ -184,7 +184,7 @@ public final class LayeredFile {
     return open;
   }
 
-  /** Returns the {@link SparseCrc}. */
+  /** Returns the {@code SparseCrc}. */
   public int crc() throws IOException {
     SegmentChecksums sums = new SegmentChecksums(sizeBytes, false);
     read(sums, null);
@@ -219,7 +219,7 @@ public final class LayeredFile {
     }
   }
 
-  /** Replaces the content of a file, and returns its {@link SparseCrc}. Does not flush it. */
+  /** Replaces the content of a file, and returns its {@code SparseCrc}. Does not flush it. */
   public int writeTo(Path target) throws IOException {
     SegmentChecksums sums = new SegmentChecksums(sizeBytes, false);
     writeTo(target, sums, Long.MAX_VALUE);

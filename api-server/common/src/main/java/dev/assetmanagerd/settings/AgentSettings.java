@@ -10,7 +10,7 @@ import java.util.List;
  *
  * @param nodes API addresses of some nodes
  * @param peerAddress where other agents read this one's cache; empty if they cannot
- * @param directory holds the {@link StateFile}
+ * @param directory holds the {@link CatalogStateFile}
  * @param offlineStarts how long it answers without the cluster
  */
 public record AgentSettings(

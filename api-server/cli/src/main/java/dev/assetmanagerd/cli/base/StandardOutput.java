@@ -17,7 +17,7 @@ import picocli.CommandLine;
  * such failures.
  *
  * <p>A failure does not interrupt the command, which may be in the middle of a change. Commands
- * that only print, and for long, poll {@link RemoteCommand#outputIsClosed}.
+ * that only print, and for long, poll {@link PrintingCommand#outputIsClosed}.
  */
 public final class StandardOutput extends OutputStream {
   private final OutputStream descriptor = new FileOutputStream(FileDescriptor.out);
