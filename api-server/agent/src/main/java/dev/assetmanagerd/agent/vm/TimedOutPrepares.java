@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.vm;
 
 import com.google.common.cache.CacheBuilder;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
@@ -20,7 +21,7 @@ final class TimedOutPrepares {
   private static final int MAX_ENTRIES = 1024;
 
   /** All that decides which files a prepare places, and for whom. */
-  record Key(String caller, PrepareHeaders headers, PrepareAssetsRequest request, String saveId) {}
+  record Key(String caller, PrepareHeaders headers, PrepareSpec spec, String saveId) {}
 
   private record Result(PrepareAssetsResponse response, Map<String, Placed> files) {}
 
@@ -51,6 +52,6 @@ final class TimedOutPrepares {
   }
 
   private Map<String, Placed> files(Key key, PrepareAssetsResponse response) throws IOException {
-    return directories.stamps(key.request().getTargetPath(), response.getFilePathsMap().keySet());
+    return directories.stamps(key.spec().targetPath(), response.getFilePathsMap().keySet());
   }
 }

@@ -1,5 +1,7 @@
 package dev.assetmanagerd.agent.vm;
 
+import dev.assetmanagerd.host.prepare.PrepareSpec;
+import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
@@ -65,7 +67,6 @@ final class VmFilePlacement {
   private final Shared host;
   private final PrepareVmRequest request;
   private final CallScope scope = CallScope.current();
-  private final PrepareAssetsRequest.Builder prepare;
   private final PrepareVmResponse.Builder response = PrepareVmResponse.newBuilder();
   private final List<Warning> warnings = new ArrayList<>();
   private boolean newClaim;
@@ -74,21 +75,19 @@ final class VmFilePlacement {
   VmFilePlacement(Shared host, PrepareVmRequest request) {
     this.host = host;
     this.request = request;
-    this.prepare =
-        PrepareAssetsRequest.newBuilder()
-            .addAssetIds("vm:" + FieldChecks.id("name", request.getName()))
-            .setTargetPath(request.getTargetPath())
-            .addAllDisks(request.getDisksList());
-    if (request.hasSettings()) {
-      prepare.setSettings(request.getSettings());
-    }
-    if (scope.wantsLeases()) {
+    PrepareSpec requested = spec(request.getMonitor(), request.getDisksList(), request.hasSettings() ? Optional.of(request.getSettings()) : Optional.empty());
+if (scope.wantsLeases()) {
       throw ApiErrors.invalid(
           "header Assetmanager-Session or Assetmanager-Lease-Ttl",
           "leave it out; a VM keeps its files without a lease");
     }
-    host.preparation().check(scope, prepare.build());
-  }
+    host.preparation().check(scope, requested);
+}
+
+private PrepareSpec spec(String vmm, List<Disk> disks, Optional<VmSettings> settings) {
+List<String> vm = List.of("vm:" + FieldChecks.id("name", request.getName()));
+return new PrepareSpec(vm, request.getTargetPath(), /* holder= */ "", vmm, disks, settings);
+}
 
   DirectoryRecord place(VmOwnership.Grant grant) throws IOException {
     Claim claim = grant.claim();
@@ -101,7 +100,7 @@ final class VmFilePlacement {
     // The id of an owner's save is its token. A pending loser may have the id of any other head.
     AssetResolver source =
         host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
-    prepare.setMonitor(
+    String vmm =
         Stream.of(
                 request.getMonitor(),
                 repeated ? claim.getDirectory().getMonitor() : "",
@@ -109,22 +108,17 @@ final class VmFilePlacement {
                 claim.getDirectory().getMonitor())
             .filter(text -> !text.isEmpty())
             .findFirst()
-            .orElse(grant.vm().map(vm -> vm.getHead().getMonitor()).orElse("")));
+            .orElse(grant.vm().map(vm -> vm.getHead().getMonitor()).orElse(""));
     TimedOutPrepares.Key key;
     PrepareAssetsResponse placed;
     try {
-      if (request.getDisksCount() > 0) {
-        chooseDisks(source.resolve(scope, List.of(id)).get(0));
-      }
-      new VmSettingsMerge(host.preparation(), source, request, prepare.getMonitor())
-          .settings(id, repeated)
-          .ifPresentOrElse(prepare::setSettings, prepare::clearSettings);
-      key = new TimedOutPrepares.Key(scope.callerName(), scope.prepare(), prepare.build(), id);
+      List<Disk> disks = request.getDisksCount() == 0 ? List.of() : chooseDisks(source.resolve(scope, List.of(id)).get(0), vmm);
+Optional<VmSettings> settings = new VmSettingsMerge(host.preparation(), source, request, vmm).settings(id, repeated);
+      key = new TimedOutPrepares.Key(scope.callerName(), scope.prepare(), spec(vmm, disks, settings), id);
       placed = placeFiles(key, source, repeated);
     } catch (StatusRuntimeException e) {
       throw ErrorReason.of(e) == ErrorReason.HOST_UNFIT && !repeated
-          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0))
-          : e;
+          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0), vmm) : e;
     }
     DirectoryRecord record =
         host.directories()
@@ -159,11 +153,11 @@ final class VmFilePlacement {
   }
 
   private StatusRuntimeException withBootAdvice(
-      StatusRuntimeException unfit, AssetResolver.Found save) {
+      StatusRuntimeException unfit, AssetResolver.Found save, String vmm) {
     Variant variant = save.content().manifest().getVariants(0);
     SnapshotNote note = save.snapshot().getNote();
     Set<String> unmet =
-        host.preparation().host().withVmm(prepare.getMonitor()).differences(variant).keySet();
+        host.preparation().host().withVmm(vmm).differences(variant).keySet();
     if (VmFileRole.vmmFiles(variant, note).isEmpty()
         || !HostProperties.OF_MEMORY.containsAll(unmet)
         || !Collections.disjoint(unmet, note.getUses().getImageRequiresList())) {
@@ -191,7 +185,7 @@ final class VmFilePlacement {
     return host.preparation()
         .prepare(
             scope,
-            key.request(),
+            key.spec(),
             vm -> new AssetResolver.Newest(key.saveId(), source),
             repeated ? Optional.empty() : Optional.of(this::clearTarget));
   }
@@ -275,10 +269,10 @@ final class VmFilePlacement {
   }
 
   /** A caller may ask for the same disks at each start. Those that the VM has stay as they are. */
-  private void chooseDisks(AssetResolver.Found set) {
-    Variant variant = set.content().variant(host.preparation().host(), prepare.getMonitor());
+  private List<Disk> chooseDisks(AssetResolver.Found set, String vmm) {
+    Variant variant = set.content().variant(host.preparation().host(), vmm);
     boolean resumes = !VmFileRole.vmmFiles(variant, set.snapshot().getNote()).isEmpty();
-    prepare.clearDisks();
+    List<Disk> disks = new ArrayList<>();
     for (Disk disk : request.getDisksList()) {
       String name = ApiErrors.quoted(disk.getName());
       Optional<SetFile> own =
@@ -289,7 +283,7 @@ final class VmFilePlacement {
                           && (file.getSecret() || file.getEmpty()))
               .findAny();
       if (own.isEmpty()) {
-        prepare.addDisks(disk);
+        disks.add(disk);
         if (resumes && !disk.hasShared()) {
           warnings.add(
               WarningReason.NEEDS_BOOT.of(
@@ -304,9 +298,10 @@ final class VmFilePlacement {
                 Map.of("file", disk.getName())));
       }
     }
-  }
+  return disks;
+}
 
-  boolean hasNewClaim() {
+boolean hasNewClaim() {
     return newClaim;
   }
 

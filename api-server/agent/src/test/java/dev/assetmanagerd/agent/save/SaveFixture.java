@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.agent.save.inventory.SaveRequest;
 import dev.assetmanagerd.agent.save.inventory.SaveVmAdapter;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryInventory;
@@ -188,11 +189,7 @@ abstract class SaveFixture {
     }
     var placed =
         new AssetResolver.PlacedSet(
-            PrepareAssetsRequest.newBuilder()
-                .setTargetPath(vm.toString())
-                .setMonitor(vmm)
-                .setPreparedFor("holder")
-                .build(),
+            new PrepareSpec(List.of(), vm.toString(), "holder", vmm, List.of(), Optional.empty()),
             Optional.empty(),
             null,
             set.getVariant(),

@@ -54,13 +54,13 @@ final class AssetPlacer {
   record Call(
       CallScope scope,
       AssetResolver source,
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       VmDirectory directory,
       Deadline fetchDeadline,
       Optional<Runnable> vacate,
       Runnable confirm) {
     Call confirmedBy(Runnable step) {
-      return new Call(scope, source, request, directory, fetchDeadline, vacate, step);
+      return new Call(scope, source, spec, directory, fetchDeadline, vacate, step);
     }
 
     /** Whether the work on this host continues if the caller gives up. */
@@ -159,10 +159,10 @@ final class AssetPlacer {
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
-      guest = new GuestSetup(call.request(), layout, fetched);
+      guest = new GuestSetup(call.spec(), layout, fetched);
       layout.emptyDisks.forEach(
           (name, bytes) -> items.add(emptyDisks.item(name, bytes, guest.isMounted(name))));
-      if (call.request().hasSettings()) {
+      if (call.spec().settings().isPresent()) {
         items.add(guest.settings());
       }
       for (int i = 0; i < assets.size(); i++) {
@@ -231,7 +231,7 @@ final class AssetPlacer {
               if (layout.chosen.isPresent()) {
                 var set =
                     new AssetResolver.PlacedSet(
-                        call.request(),
+                        call.spec(),
                         directory.owner(),
                         layout.chosen.get().getKey(),
                         layout.chosen.get().getValue(),

@@ -116,8 +116,7 @@ public final class AssetPreparer {
    *
    * @param threads may refuse the call
    */
-  public void serve(
-      PrepareAssetsRequest request,
+  public void serve(PrepareAssetsRequest request,
       StreamObserver<PrepareAssetsResponse> response,
       Executor threads,
       ScheduledExecutorService timer) {
@@ -134,7 +133,7 @@ public final class AssetPreparer {
    */
   public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
-    return prepare(scope, request, vm -> cluster.newest(scope, vm), Optional.empty());
+    return prepare(scope, PrepareSpec.of(request), vm -> cluster.newest(scope, vm), Optional.empty());
   }
 
   /**
@@ -146,14 +145,14 @@ public final class AssetPreparer {
    */
   public PrepareAssetsResponse prepare(
       CallScope scope,
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       Function<String, Newest> vms,
       Optional<Runnable> vacate)
       throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
     try {
-      PrepareAssetsResponse response = prepared(scope, request, vms, vacate);
+      PrepareAssetsResponse response = prepared(scope, spec, vms, vacate);
       done = true;
       return response;
     } finally {
@@ -167,21 +166,21 @@ public final class AssetPreparer {
 
   private PrepareAssetsResponse prepared(
       CallScope scope,
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       Function<String, Newest> vms,
       Optional<Runnable> vacate)
       throws IOException {
-    List<String> references = PrepareRequestChecks.ids(request);
-    VmDirectory directory = new VmDirectory(placement, options, scope, request.getTargetPath());
+    List<String> references = PrepareRequestChecks.ids(spec);
+    VmDirectory directory = new VmDirectory(placement, options, scope, spec.targetPath());
     PrepareRequestChecks.checkNamed(scope.prepare(), references);
     List<String> names =
         references.stream().filter(one -> FieldChecks.vmOf(one).isPresent()).toList();
     Map<String, Newest> newest = Maps.toMap(names, vms::apply);
     while (true) {
       try {
-        return prepared(scope, request, directory, newest, vacate);
+        return prepared(scope, spec, directory, newest, vacate);
       } catch (StatusRuntimeException e) {
-        // A new pause may have replaced the snapshot meanwhile.
+        // A newer save may have replaced this one meanwhile.
         boolean mayBeGone =
             ApiErrors.isDataLoss(e) || e.getStatus().getCode() == Status.Code.NOT_FOUND;
         Map<String, Newest> now = mayBeGone ? Maps.toMap(names, vms::apply) : newest;
@@ -194,30 +193,21 @@ public final class AssetPreparer {
   }
 
   /** Throws what a prepare would refuse without looking at any asset or file. */
-  public void check(CallScope scope, PrepareAssetsRequest request) {
-    PrepareRequestChecks.checkNamed(scope.prepare(), PrepareRequestChecks.ids(request));
-    var unused = new VmDirectory(placement, options, scope, request.getTargetPath());
+  public void check(CallScope scope, PrepareSpec spec) {
+    PrepareRequestChecks.checkNamed(scope.prepare(), PrepareRequestChecks.ids(spec));
+    var unused = new VmDirectory(placement, options, scope, spec.targetPath());
   }
 
   private PrepareAssetsResponse prepared(
       CallScope scope,
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       VmDirectory directory,
       Map<String, Newest> newest,
       Optional<Runnable> vacate)
       throws IOException {
     Map<String, String> ids = Maps.transformValues(newest, Newest::id);
     AssetResolver source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
-    PrepareAssetsRequest byId =
-        newest.isEmpty()
-            ? request
-            : request.toBuilder()
-                .clearAssetIds()
-                .addAllAssetIds(
-                    request.getAssetIdsList().stream()
-                        .map(one -> ids.getOrDefault(one, one))
-                        .toList())
-                .build();
+    PrepareSpec byId = spec.withReferences(spec.references().stream().map(one -> ids.getOrDefault(one, one)).toList());
     Call call =
         new Call(
             scope, source, byId, directory, fetchDeadline(vacate.isPresent()), vacate, () -> {});
@@ -231,7 +221,7 @@ public final class AssetPreparer {
   /** Returns empty if nothing was placed, and the call needs leases. */
   private Optional<PrepareAssetsResponse> withoutLeases(Call call) throws IOException {
     AssetResolver.Reading reading =
-        call.source().beginToResolve(call.scope(), call.request().getAssetIdsList());
+        call.source().beginToResolve(call.scope(), call.spec().references());
     AtomicBoolean confirmed = new AtomicBoolean();
     Runnable confirm =
         () -> {
@@ -283,11 +273,11 @@ public final class AssetPreparer {
    *     still get another snapshot
    */
   private PrepareAssetsResponse underLeases(Call call, boolean keepEarly) throws IOException {
-    PrepareAssetsRequest request = call.request();
-    String holder = request.getPreparedFor();
-    String purpose = holder.isBlank() ? request.getTargetPath() : holder;
+    PrepareSpec spec = call.spec();
+    String holder = spec.holder();
+    String purpose = holder.isBlank() ? spec.targetPath() : holder;
     try (AssetResolver.Leases leases =
-        call.source().lease(call.scope(), request.getAssetIdsList(), holder, purpose)) {
+        call.source().lease(call.scope(), spec.references(), holder, purpose)) {
       failPoints.hit(FailPoint.PREPARE_AFTER_LEASES);
       PrepareAssetsResponse response;
       try {
@@ -312,7 +302,7 @@ public final class AssetPreparer {
 
   private VmDirectoryLayout layout(Call call, List<Found> found) {
     return new VmDirectoryLayout(
-        call.request(),
+        call.spec(),
         call.scope().prepare(),
         found,
         options,

@@ -144,7 +144,7 @@ public interface AssetResolver {
    * @param items the files of the VM, without metadata
    */
   record PlacedSet(
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       Optional<FileOwner> owner,
       Found set,
       Variant variant,

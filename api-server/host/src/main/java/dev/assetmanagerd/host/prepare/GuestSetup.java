@@ -36,7 +36,7 @@ import java.util.stream.Stream;
 final class GuestSetup {
   final List<Warning> warnings = new ArrayList<>();
 
-  private final PrepareAssetsRequest request;
+  private final PrepareSpec spec;
   private final VmDirectoryLayout layout;
 
   /** From the call's settings, or else from those of its save. */
@@ -45,13 +45,13 @@ final class GuestSetup {
   /** By file name. Only the files that matter are read. */
   private final Map<String, Ext4Header> headers = new TreeMap<>();
 
-  GuestSetup(PrepareAssetsRequest request, VmDirectoryLayout layout, FetchedFiles fetched)
+  GuestSetup(PrepareSpec spec, VmDirectoryLayout layout, FetchedFiles fetched)
       throws IOException {
-    this.request = request;
+    this.spec = spec;
     this.layout = layout;
     this.mounts =
-        request.hasSettings()
-            ? request.getSettings().getMountsList()
+        spec.settings().isPresent()
+            ? spec.settings().orElseThrow().getMountsList()
             : savedMounts(layout, fetched);
     List<VmDirectoryLayout.Entry> extended =
         layout.entries.stream()
@@ -61,7 +61,7 @@ final class GuestSetup {
       VmDirectoryLayout.Entry entry = layout.entries.get(i);
       String name = entry.file().getName();
       checkKind(entry, fetched.path(i));
-      if (!extended.isEmpty() || request.hasSettings()) {
+      if (!extended.isEmpty() || spec.settings().isPresent()) {
         Ext4Header.of(fetched.path(i)).ifPresent(header -> headers.put(name, header));
       }
     }
@@ -177,7 +177,7 @@ final class GuestSetup {
           WarningReason.NEEDS_BOOT.of(
               "the settings apply only to a boot; a VM that resumes keeps those that it has booted with"));
     }
-    VmSettings settings = request.getSettings();
+    VmSettings settings = spec.settings().orElseThrow();
     if (settings.getMountsCount() > 0 && !hasWritableRoot()) {
       warnings.add(
           WarningReason.SETTINGS_INEFFECTIVE.of(

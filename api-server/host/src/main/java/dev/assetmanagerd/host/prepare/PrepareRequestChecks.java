@@ -27,20 +27,18 @@ public final class PrepareRequestChecks {
   private PrepareRequestChecks() {}
 
   /** Returns the ids and channels of a valid request; throws otherwise. */
-  static List<String> ids(PrepareAssetsRequest request) {
-    List<String> ids = references(request.getAssetIdsList());
-    checkDirectory("target_path", request.getTargetPath());
-    FieldChecks.text("prepared_for", request.getPreparedFor(), FieldChecks.MAX_NAME_CHARS);
-    if (request.getDisksCount() > MAX_DISKS) {
+  static List<String> ids(PrepareSpec spec) {
+    List<String> ids = references(spec.references());
+    checkDirectory("target_path", spec.targetPath());
+    FieldChecks.text("prepared_for", spec.holder(), FieldChecks.MAX_NAME_CHARS);
+    if (spec.disks().size() > MAX_DISKS) {
       throw ApiErrors.invalid(
           "disks",
-          "has " + request.getDisksCount() + " entries; at most " + MAX_DISKS + " are allowed");
+          "has " + spec.disks().size() + " entries; at most " + MAX_DISKS + " are allowed");
     }
-    if (request.hasSettings()) {
-      VmSettingsFile.check(request.getSettings());
-    }
+    spec.settings().ifPresent(VmSettingsFile::check);
     Set<String> names = new HashSet<>();
-    for (Disk disk : request.getDisksList()) {
+    for (Disk disk : spec.disks()) {
       if (!names.add(disk.getName()) || disk.getKindCase() == Disk.KindCase.KIND_NOT_SET) {
         throw ApiErrors.invalid(
             "disks",

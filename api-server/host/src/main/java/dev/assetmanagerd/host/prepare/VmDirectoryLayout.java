@@ -97,17 +97,17 @@ final class VmDirectoryLayout {
   private final boolean hasDisks;
 
   VmDirectoryLayout(
-      PrepareAssetsRequest request,
+      PrepareSpec spec,
       PrepareHeaders headers,
       List<Found> found,
       PrepareSettings options,
       HostProperties host,
       Function<Asset, Optional<Map.Entry<String, Variant>>> placedWhilePending) {
     this.found = found;
-    this.hasDisks = request.getDisksCount() > 0 || request.hasSettings();
+    this.hasDisks = !spec.disks().isEmpty() || spec.settings().isPresent();
     for (int i = 0; i < found.size(); i++) {
-      if (FieldChecks.isChannel(request.getAssetIds(i))) {
-        channelAssets.put(request.getAssetIds(i), found.get(i).asset().getId());
+      if (FieldChecks.isChannel(spec.references().get(i))) {
+        channelAssets.put(spec.references().get(i), found.get(i).asset().getId());
       }
     }
     Map<String, String> targetNames = headers.resolved(channelAssets).targetNames();
@@ -124,12 +124,12 @@ final class VmDirectoryLayout {
       } else {
         addSet(
             named,
-            named.content().variant(host, request.getMonitor()),
+            named.content().variant(host, spec.vmm()),
             placedWhilePending.apply(asset));
       }
     }
-    request.getDisksList().forEach(this::addDisk);
-    if (request.hasSettings()) { // they replace those of a snapshot
+    spec.disks().forEach(this::addDisk);
+    if (spec.settings().isPresent()) { // they replace those of a snapshot
       entries.removeIf(
           entry -> entry.isMember() && entry.file().getName().equals(VmSettingsFile.NAME));
     }

@@ -6,6 +6,7 @@ import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.Collections2;
 import com.google.common.collect.ListMultimap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -261,14 +262,14 @@ public final class VmDirectoryRecords {
    */
   public Supplier<List<String>> preparing(
       AssetResolver.PlacedSet placed, VmFiles directory, KnownSet set) {
-    PrepareAssetsRequest request = placed.request();
+    PrepareSpec spec = placed.spec();
     try {
       DirectoryRecord.Builder record =
-          begin(directory, request.getTargetPath())
+          begin(directory, spec.targetPath())
               .setPrepared(set)
               .setLast(set)
-              .setHolder(request.getPreparedFor())
-              .setMonitor(request.getMonitor());
+              .setHolder(spec.holder())
+              .setMonitor(spec.vmm());
       Optional<DirectoryRecord> before = find(directory);
       // A reused directory may still have files that the VMM wrote in an earlier run.
       before.ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
@@ -313,7 +314,7 @@ public final class VmDirectoryRecords {
       };
     } catch (IOException e) {
       String warning =
-          request.getTargetPath()
+          spec.targetPath()
               + " has no history, so its snapshots must name their parent: "
               + e;
       return () -> List.of(warning);

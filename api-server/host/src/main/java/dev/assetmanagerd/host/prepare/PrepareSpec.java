@@ -1,0 +1,28 @@
+package dev.assetmanagerd.host.prepare;
+
+import dev.assetmanagerd.api.v1.Disk;
+import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
+import dev.assetmanagerd.api.v1.VmSettings;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What to place in a VM's directory, for both PrepareAssets and PrepareVm.
+ *
+ * @param references asset ids, channels or {@code vm:NAME}
+ * @param holder the holder of any leases; may be empty
+ * @param vmm the VMM and its version, for sets that require one; may be empty
+ * @param settings replace the saved settings, if present. They may contain secrets
+ */
+public record PrepareSpec(
+    List<String> references, String targetPath, String holder, String vmm, List<Disk> disks, Optional<VmSettings> settings) {
+
+  static PrepareSpec of(PrepareAssetsRequest request) {
+    return new PrepareSpec(request.getAssetIdsList(), request.getTargetPath(), request.getPreparedFor(), request.getMonitor(), request.getDisksList(),
+        request.hasSettings() ? Optional.of(request.getSettings()) : Optional.empty());
+  }
+
+  PrepareSpec withReferences(List<String> others) {
+    return new PrepareSpec(others, targetPath, holder, vmm, disks, settings);
+  }
+}
