@@ -36,7 +36,7 @@ public final class ChangeHistory {
       return new Position(index, ALL);
     }
 
-    /** Reads what {@link #toString} wrote. */
+    /** Parses the output of {@link #toString}. */
     public static Optional<Position> parse(String text) {
       Matcher parts = TEXT.matcher(text);
       return parts.matches()

@@ -38,7 +38,10 @@ import org.slf4j.LoggerFactory;
 public final class Membership {
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
-  /** The same for all members, so that leadership moves only if it must, or is transferred. */
+  /**
+   * All members have the same priority, so that leadership moves only if it must, or is
+   * transferred.
+   */
   private static final int PRIORITY = 0;
 
   private final RaftServer server;

@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
  * <p>Without it, a node could go on without entries that it has acknowledged: if the last segment
  * is missing or truncated, Ratis assumes that its end was never written.
  *
- * <p>Not reported; {@code DamageTest} reproduces it. Delete this class when Ratis compares its log
- * with the state machine's applied index.
+ * <p>Not reported to Ratis; {@code DamageTest} reproduces it. Delete this class when Ratis compares
+ * its log with the state machine's applied index.
  */
 final class RaftLogCheck {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLogCheck.class);

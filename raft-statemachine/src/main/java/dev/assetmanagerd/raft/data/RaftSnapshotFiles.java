@@ -70,7 +70,7 @@ public final class RaftSnapshotFiles extends SimpleStateMachineStorage {
 
   /**
    * Syncs received snapshots. Without this, a power cut could destroy them: Ratis moves them into
-   * place of the old snapshots and the log without syncing them. Not reported; {@code
+   * place of the old snapshots and the log without syncing them. Not reported to Ratis; {@code
    * SnapshotInstallTest} tests it.
    */
   public void syncReceived() throws IOException {

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * <p>Without this class, a node could run with an outdated membership: if the file is missing or
  * damaged, Ratis uses the configured members, and it ignores a failure to write the file.
  *
- * <p>Not reported; {@code StoredMembersTest} tests it. Delete this class when Ratis writes the file
- * atomically and durably, and refuses to start without it.
+ * <p>Not reported to Ratis; {@code StoredMembersTest} tests it. Delete this class when Ratis writes
+ * the file atomically and durably, and refuses to start without it.
  */
 final class StoredMembers {
   private static final Logger LOG = LoggerFactory.getLogger(StoredMembers.class);

@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
  * for another ten seconds or more; see {@link StuckConnections}, and {@link UnresponsivePeers} for
  * lost hosts.
  *
- * <p>Not reported. The partitions of the chaos suite in cluster-tests cover it. Delete this class
- * when Ratis supports gRPC's keepalive.
+ * <p>Not reported to Ratis. The partitions of the chaos suite in cluster-tests cover it. Delete
+ * this class when Ratis supports gRPC's keepalive.
  */
 public final class ConnectionWatchdog {
   private static final Logger LOG = LoggerFactory.getLogger(ConnectionWatchdog.class);

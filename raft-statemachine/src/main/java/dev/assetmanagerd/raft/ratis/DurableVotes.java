@@ -19,9 +19,9 @@ import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
  * <p>Without it, a node can vote twice in one term after a power cut: Ratis writes its vote to a
  * new file, syncs and renames it, but does not sync the directory, so the old file may come back.
  *
- * <p>Not reported; a test cannot cut the power, so {@code DurableVotesTest} only checks that the
- * directory is synced. Delete this class when Ratis's {@code AtomicFileOutputStream} syncs the
- * directory.
+ * <p>Not reported to Ratis; a test cannot cut the power, so {@code DurableVotesTest} only checks
+ * that the directory is synced. Delete this class when Ratis's {@code AtomicFileOutputStream} syncs
+ * the directory.
  *
  * <p>Replies to other candidates are held back until the sync. The node's vote for itself is synced
  * by {@link #keep} before it leads.

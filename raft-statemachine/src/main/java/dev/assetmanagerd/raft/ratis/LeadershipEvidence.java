@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Without it, a leader that was paused while another was elected can answer reads from old
  * state: Ratis confirms its leadership once per commit index, not once per read.
  *
- * <p>Not reported; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis confirms its
- * leadership for every read.
+ * <p>Not reported to Ratis; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis
+ * confirms its leadership for every read.
  *
  * <p>A message counts from the time it was created, not answered, because a paused process reads
  * old replies late. Refusals do not count. To see all messages, this class wraps the leader's state

@@ -23,8 +23,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * <p>Without it, a leader can run out of heap: for each chunk Ratis starts a timer that holds the
  * chunk until its timeout of more than a minute, even if it was answered.
  *
- * <p>Not reported; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis cancels the
- * timers of answered chunks.
+ * <p>Not reported to Ratis; {@code RatisFaultsTest} reproduces it. Delete this class when Ratis
+ * cancels the timers of answered chunks.
  */
 final class RaftSnapshotSender extends LowLatencyLogAppender {
   RaftSnapshotSender(RaftServer.Division division, LeaderState leader, FollowerInfo follower) {

@@ -34,9 +34,9 @@ import org.apache.ratis.server.RaftServer;
  *   <li>block for ever, if a snapshot arrives while entries are being written.
  * </ul>
  *
- * <p>Not reported. {@code AcknowledgedEntriesTest} reproduces the second; the others turned up in
- * chaos tests. Delete this class when Ratis writes entries and snapshots in the order in which it
- * accepted them.
+ * <p>Not reported to Ratis. {@code AcknowledgedEntriesTest} reproduces the second; the others
+ * turned up in chaos tests. Delete this class when Ratis writes entries and snapshots in the order
+ * in which it accepted them.
  *
  * <p>Thread-safe.
  */

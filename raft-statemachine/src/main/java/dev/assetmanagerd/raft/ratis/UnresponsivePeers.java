@@ -17,8 +17,8 @@ import java.util.function.LongSupplier;
  * reply to a snapshot or to a handshake. So silent members are sent a harmless probe. A busy member
  * answers it; a member that does not answer for {@link #TIMEOUT} gets a new connection.
  *
- * <p>Not reported. {@code LostHostTest} in cluster-tests reproduces it. Delete this class when
- * Ratis supports gRPC's keepalive.
+ * <p>Not reported to Ratis. {@code LostHostTest} in cluster-tests reproduces it. Delete this class
+ * when Ratis supports gRPC's keepalive.
  *
  * <p>Thread-safe.
  */

@@ -4,7 +4,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 
-/** Creates rejections. */
+/** Creates the outcomes of commands that break a rule. */
 public final class Rejections {
   private Rejections() {}
 

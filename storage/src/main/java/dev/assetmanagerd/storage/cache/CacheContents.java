@@ -459,7 +459,9 @@ final class CacheContents {
   synchronized List<Sha256> idle(Duration time) {
     long now = clock.millis();
     return entries.values().stream()
-        .filter(entry -> Math.abs(now - entry.lastUseMillis) >= time.toMillis()) // clocks jump
+        .filter(
+            entry ->
+                Math.abs(now - entry.lastUseMillis) >= time.toMillis()) // the wall clock may jump
         .map(entry -> entry.digest)
         .filter(digest -> !holders.containsKey(digest))
         .toList();

@@ -18,7 +18,7 @@ final class CacheEntry {
    */
   long modifiedNanos;
 
-  /** Whether its bytes were verified as of {@link #modifiedNanos}. */
+  /** Whether the file was verified as of {@link #modifiedNanos}. */
   boolean verified;
 
   /** The sparse digest that the file was verified against; empty if its SHA-256 was verified. */

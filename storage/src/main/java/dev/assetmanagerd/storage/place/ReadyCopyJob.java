@@ -26,7 +26,7 @@ final class ReadyCopyJob {
   /** The digest to verify the copy against; empty to use its SHA-256. */
   private final String sparseDigest;
 
-  /** Whether it was begun before any VM asked for it. */
+  /** Whether this copy was started before any VM asked for it. */
   final boolean ahead;
 
   final CompletableFuture<Boolean> done = new CompletableFuture<>();

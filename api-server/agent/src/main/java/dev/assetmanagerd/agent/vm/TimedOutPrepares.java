@@ -1,12 +1,11 @@
 package dev.assetmanagerd.agent.vm;
 
 import com.google.common.cache.CacheBuilder;
-import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.PrepareHeaders;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;

@@ -1,15 +1,13 @@
 package dev.assetmanagerd.agent.vm;
 
-import dev.assetmanagerd.host.prepare.PrepareSpec;
-import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.api.v1.Disk;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
+import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.UnaryResponses;
@@ -19,6 +17,7 @@ import dev.assetmanagerd.call.errors.VmErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetPreparer;
 import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.VmFileRole;
@@ -75,19 +74,23 @@ final class VmFilePlacement {
   VmFilePlacement(Shared host, PrepareVmRequest request) {
     this.host = host;
     this.request = request;
-    PrepareSpec requested = spec(request.getMonitor(), request.getDisksList(), request.hasSettings() ? Optional.of(request.getSettings()) : Optional.empty());
-if (scope.wantsLeases()) {
+    PrepareSpec requested =
+        spec(
+            request.getMonitor(),
+            request.getDisksList(),
+            request.hasSettings() ? Optional.of(request.getSettings()) : Optional.empty());
+    if (scope.wantsLeases()) {
       throw ApiErrors.invalid(
           "header Assetmanager-Session or Assetmanager-Lease-Ttl",
           "leave it out; a VM keeps its files without a lease");
     }
     host.preparation().check(scope, requested);
-}
+  }
 
-private PrepareSpec spec(String vmm, List<Disk> disks, Optional<VmSettings> settings) {
-List<String> vm = List.of("vm:" + FieldChecks.id("name", request.getName()));
-return new PrepareSpec(vm, request.getTargetPath(), /* holder= */ "", vmm, disks, settings);
-}
+  private PrepareSpec spec(String vmm, List<Disk> disks, Optional<VmSettings> settings) {
+    List<String> vm = List.of("vm:" + FieldChecks.id("name", request.getName()));
+    return new PrepareSpec(vm, request.getTargetPath(), /* holder= */ "", vmm, disks, settings);
+  }
 
   DirectoryRecord place(VmOwnership.Grant grant) throws IOException {
     Claim claim = grant.claim();
@@ -112,13 +115,20 @@ return new PrepareSpec(vm, request.getTargetPath(), /* holder= */ "", vmm, disks
     TimedOutPrepares.Key key;
     PrepareAssetsResponse placed;
     try {
-      List<Disk> disks = request.getDisksCount() == 0 ? List.of() : chooseDisks(source.resolve(scope, List.of(id)).get(0), vmm);
-Optional<VmSettings> settings = new VmSettingsMerge(host.preparation(), source, request, vmm).settings(id, repeated);
-      key = new TimedOutPrepares.Key(scope.callerName(), scope.prepare(), spec(vmm, disks, settings), id);
+      List<Disk> disks =
+          request.getDisksCount() == 0
+              ? List.of()
+              : chooseDisks(source.resolve(scope, List.of(id)).get(0), vmm);
+      Optional<VmSettings> settings =
+          new VmSettingsMerge(host.preparation(), source, request, vmm).settings(id, repeated);
+      key =
+          new TimedOutPrepares.Key(
+              scope.callerName(), scope.prepare(), spec(vmm, disks, settings), id);
       placed = placeFiles(key, source, repeated);
     } catch (StatusRuntimeException e) {
       throw ErrorReason.of(e) == ErrorReason.HOST_UNFIT && !repeated
-          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0), vmm) : e;
+          ? withBootAdvice(e, source.resolve(scope, List.of(id)).get(0), vmm)
+          : e;
     }
     DirectoryRecord record =
         host.directories()
@@ -156,8 +166,7 @@ Optional<VmSettings> settings = new VmSettingsMerge(host.preparation(), source, 
       StatusRuntimeException unfit, AssetResolver.Found save, String vmm) {
     Variant variant = save.content().manifest().getVariants(0);
     SnapshotNote note = save.snapshot().getNote();
-    Set<String> unmet =
-        host.preparation().host().withVmm(vmm).differences(variant).keySet();
+    Set<String> unmet = host.preparation().host().withVmm(vmm).differences(variant).keySet();
     if (VmFileRole.vmmFiles(variant, note).isEmpty()
         || !HostProperties.OF_MEMORY.containsAll(unmet)
         || !Collections.disjoint(unmet, note.getUses().getImageRequiresList())) {
@@ -298,10 +307,10 @@ Optional<VmSettings> settings = new VmSettingsMerge(host.preparation(), source, 
                 Map.of("file", disk.getName())));
       }
     }
-  return disks;
-}
+    return disks;
+  }
 
-boolean hasNewClaim() {
+  boolean hasNewClaim() {
     return newClaim;
   }
 

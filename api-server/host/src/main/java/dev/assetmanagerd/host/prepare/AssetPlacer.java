@@ -2,7 +2,6 @@ package dev.assetmanagerd.host.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.CallScope;

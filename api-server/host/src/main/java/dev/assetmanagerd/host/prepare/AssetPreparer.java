@@ -116,7 +116,8 @@ public final class AssetPreparer {
    *
    * @param threads may refuse the call
    */
-  public void serve(PrepareAssetsRequest request,
+  public void serve(
+      PrepareAssetsRequest request,
       StreamObserver<PrepareAssetsResponse> response,
       Executor threads,
       ScheduledExecutorService timer) {
@@ -133,7 +134,8 @@ public final class AssetPreparer {
    */
   public PrepareAssetsResponse prepare(CallScope scope, PrepareAssetsRequest request)
       throws IOException {
-    return prepare(scope, PrepareSpec.of(request), vm -> cluster.newest(scope, vm), Optional.empty());
+    return prepare(
+        scope, PrepareSpec.of(request), vm -> cluster.newest(scope, vm), Optional.empty());
   }
 
   /**
@@ -144,10 +146,7 @@ public final class AssetPreparer {
    *     placed even if the call ends
    */
   public PrepareAssetsResponse prepare(
-      CallScope scope,
-      PrepareSpec spec,
-      Function<String, Newest> vms,
-      Optional<Runnable> vacate)
+      CallScope scope, PrepareSpec spec, Function<String, Newest> vms, Optional<Runnable> vacate)
       throws IOException {
     long begin = System.nanoTime();
     boolean done = false;
@@ -165,10 +164,7 @@ public final class AssetPreparer {
   }
 
   private PrepareAssetsResponse prepared(
-      CallScope scope,
-      PrepareSpec spec,
-      Function<String, Newest> vms,
-      Optional<Runnable> vacate)
+      CallScope scope, PrepareSpec spec, Function<String, Newest> vms, Optional<Runnable> vacate)
       throws IOException {
     List<String> references = PrepareRequestChecks.ids(spec);
     VmDirectory directory = new VmDirectory(placement, options, scope, spec.targetPath());
@@ -207,7 +203,9 @@ public final class AssetPreparer {
       throws IOException {
     Map<String, String> ids = Maps.transformValues(newest, Newest::id);
     AssetResolver source = newest.values().stream().map(Newest::source).findAny().orElse(cluster);
-    PrepareSpec byId = spec.withReferences(spec.references().stream().map(one -> ids.getOrDefault(one, one)).toList());
+    PrepareSpec byId =
+        spec.withReferences(
+            spec.references().stream().map(one -> ids.getOrDefault(one, one)).toList());
     Call call =
         new Call(
             scope, source, byId, directory, fetchDeadline(vacate.isPresent()), vacate, () -> {});

@@ -3,7 +3,6 @@ package dev.assetmanagerd.host.prepare;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.SetFiles;

@@ -5,7 +5,6 @@ import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Mount;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.VmSettings;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -45,8 +44,7 @@ final class GuestSetup {
   /** By file name. Only the files that matter are read. */
   private final Map<String, Ext4Header> headers = new TreeMap<>();
 
-  GuestSetup(PrepareSpec spec, VmDirectoryLayout layout, FetchedFiles fetched)
-      throws IOException {
+  GuestSetup(PrepareSpec spec, VmDirectoryLayout layout, FetchedFiles fetched) throws IOException {
     this.spec = spec;
     this.layout = layout;
     this.mounts =

@@ -2,7 +2,6 @@ package dev.assetmanagerd.host.prepare;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.Disk;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;

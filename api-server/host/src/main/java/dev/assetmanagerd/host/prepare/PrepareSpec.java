@@ -15,10 +15,20 @@ import java.util.Optional;
  * @param settings replace the saved settings, if present. They may contain secrets
  */
 public record PrepareSpec(
-    List<String> references, String targetPath, String holder, String vmm, List<Disk> disks, Optional<VmSettings> settings) {
+    List<String> references,
+    String targetPath,
+    String holder,
+    String vmm,
+    List<Disk> disks,
+    Optional<VmSettings> settings) {
 
   static PrepareSpec of(PrepareAssetsRequest request) {
-    return new PrepareSpec(request.getAssetIdsList(), request.getTargetPath(), request.getPreparedFor(), request.getMonitor(), request.getDisksList(),
+    return new PrepareSpec(
+        request.getAssetIdsList(),
+        request.getTargetPath(),
+        request.getPreparedFor(),
+        request.getMonitor(),
+        request.getDisksList(),
         request.hasSettings() ? Optional.of(request.getSettings()) : Optional.empty());
   }
 

@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Disk;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -122,10 +121,7 @@ final class VmDirectoryLayout {
             asset.getId(),
             "is a set, which names its files itself");
       } else {
-        addSet(
-            named,
-            named.content().variant(host, spec.vmm()),
-            placedWhilePending.apply(asset));
+        addSet(named, named.content().variant(host, spec.vmm()), placedWhilePending.apply(asset));
       }
     }
     spec.disks().forEach(this::addDisk);

@@ -6,13 +6,12 @@ import com.google.common.collect.ArrayListMultimap;
 import com.google.common.collect.Collections2;
 import com.google.common.collect.ListMultimap;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.prepare.AssetResolver;
+import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
@@ -314,9 +313,7 @@ public final class VmDirectoryRecords {
       };
     } catch (IOException e) {
       String warning =
-          spec.targetPath()
-              + " has no history, so its snapshots must name their parent: "
-              + e;
+          spec.targetPath() + " has no history, so its snapshots must name their parent: " + e;
       return () -> List.of(warning);
     }
   }
