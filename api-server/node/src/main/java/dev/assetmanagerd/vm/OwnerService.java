@@ -14,6 +14,7 @@ import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
@@ -63,6 +64,10 @@ public record OwnerService(
               || state.getStep() == HostState.Step.STEP_ADOPT) {
             service.waits().awaitRelease(name);
             recoveryRecords.requireResumable(name);
+            SyncVmResponse current = service.read(vms -> vms.forHost(state));
+            if (mayBeDelayed(state, current.getHistory())) {
+              return current;
+            }
           }
           if (state.getStep() != HostState.Step.STEP_REPORT
               && state.getStep() != HostState.Step.STEP_RELEASE) {
@@ -83,6 +88,15 @@ public record OwnerService(
           }
           return service.read(vms -> vms.forHost(state));
         });
+  }
+
+  /** Whether a claim could be a late copy of one whose end the registry has forgotten. */
+  private static boolean mayBeDelayed(HostState state, ClaimHistory now) {
+    boolean hostRepeats = state.getClaim() % 2 == 0;
+    return hostRepeats
+        && now.getTruncated()
+        && now.getEpoch() != 0
+        && (state.getHeldEpoch() != now.getEpoch() || state.getHeldSequence() != now.getSequence());
   }
 
   /**

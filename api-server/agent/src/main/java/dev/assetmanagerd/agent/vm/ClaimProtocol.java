@@ -7,6 +7,7 @@ import dev.assetmanagerd.vm.v1.Owner;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
 import dev.assetmanagerd.vm.v1.Vm;
 import java.util.Optional;
+import java.util.Random;
 
 /**
  * Builds the messages about a claim, and interprets the cluster's answers. It stores nothing.
@@ -17,6 +18,8 @@ import java.util.Optional;
  * @param host this agent's HOST_ID
  */
 record ClaimProtocol(String host, VmOwnership.Registry registry) {
+  private static final int MAX_REPEATS = 3;
+
   enum Standing {
     HOLDS,
     /** It was released, perhaps by force, or its VM was deleted. This is final. */
@@ -26,6 +29,33 @@ record ClaimProtocol(String host, VmOwnership.Registry registry) {
   }
 
   record Verdict(Standing standing, SyncVmResponse answer) {}
+
+  /** Never zero, and even, which tells nodes that this agent repeats a {@link #request}. */
+  static long newId(Random random) {
+    return (random.nextLong() | 1) << 1;
+  }
+
+  /**
+   * Asks for a VM. A cluster that has forgotten some of its ended claims cannot recognise a delayed
+   * copy of one, so the request must then name the VM's current version.
+   */
+  SyncVmResponse request(HostState message) {
+    SyncVmResponse answer = registry.send(message);
+    for (int i = 0; i < MAX_REPEATS && !answer.getOwns() && !answer.getVm().hasOwner(); i++) {
+      ClaimHistory now = answer.getHistory();
+      HostState current =
+          message.toBuilder()
+              .setHeldEpoch(now.getEpoch())
+              .setHeldSequence(now.getSequence())
+              .build();
+      if (!now.getTruncated() || now.getEpoch() == 0 || current.equals(message)) {
+        break;
+      }
+      message = current;
+      answer = registry.send(message);
+    }
+    return answer;
+  }
 
   HostState message(Claim claim, HostState.Step step) {
     ClaimHistory held = claim.getGrant().getHistory();

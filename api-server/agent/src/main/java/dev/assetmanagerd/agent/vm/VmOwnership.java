@@ -173,7 +173,7 @@ final class VmOwnership {
           claim.toBuilder()
               .setLastSave(pendingSave(claim).map(Publication::getToken).orElse(""))
               .build());
-      var unused = protocol.registry().send(complete(request, claim));
+      var unused = protocol.request(complete(request, claim));
     }
   }
 
@@ -228,7 +228,7 @@ final class VmOwnership {
     return claims.put(
         Claim.newBuilder()
             .setName(name)
-            .setId(random.nextLong() | 1)
+            .setId(ClaimProtocol.newId(random))
             .setGrant(Claim.Grant.newBuilder().setHost(protocol.host()))
             .setDirectory(DirectoryRecord.newBuilder().setPath(path))
             .build());
@@ -240,7 +240,7 @@ final class VmOwnership {
 
   private Grant ask(Claim claim, HostState request) throws IOException {
     HostState message = complete(request, claim);
-    SyncVmResponse answer = protocol.registry().send(message);
+    SyncVmResponse answer = protocol.request(message);
     if (!answer.getOwns()) {
       claims.remove(claim);
       throw OwnershipErrors.notGranted(message, answer);
