@@ -12,7 +12,10 @@ if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
 fi
 
 dir=$(mktemp -d)
-"$root/assetmanagerd" dev --agents 2 --dir "$dir/cluster" >"$dir/dev.log" 2>&1 &
+# The launcher of a source tree would make class archives in the background, which costs more than it saves here.
+tar -xzf "$root"/deploy/package/target/assetmanagerd-[0-9]*.tar.gz -C "$dir" --strip-components=1
+PATH=$dir:$PATH
+ASSETMANAGERD_JAVA_OPTS="-XX:TieredStopAtLevel=1 ${ASSETMANAGERD_JAVA_OPTS:-}" assetmanagerd dev --agents 2 --dir "$dir/cluster" >"$dir/dev.log" 2>&1 &
 cluster=$!
 
 stop() {
@@ -27,7 +30,6 @@ stop() {
 }
 trap stop EXIT
 
-# The launcher may have to build the program first.
 deadline=$((SECONDS + 600))
 for url in "${urls[@]}" http://127.0.0.1:{8093,8193}; do
   until curl --silent --fail --output /dev/null --max-time 2 "$url/readyz"; do
@@ -38,5 +40,4 @@ for url in "${urls[@]}" http://127.0.0.1:{8093,8193}; do
 done
 
 CLIENTS_PREPARE_DIRECTORY="$dir/cluster/jails" "$here/run.sh" "${urls[@]}"
-tar -xzf "$root"/deploy/package/target/assetmanagerd-[0-9]*.tar.gz -C "$dir" --strip-components=1
 "$here/run-examples.sh" "$dir/system/usr/share" "$dir/cluster" 127.0.0.1:{8093,8193}

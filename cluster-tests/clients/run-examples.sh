@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # run-examples.sh SHARE DEV_DIRECTORY AGENT OTHER_AGENT: follows the recipes of docs/api/clients.md with the files of a
-# package, and runs the example programs against "dev --agents 2".
+# package, and runs the example programs against "dev --agents 2". The launcher must be on the PATH.
 set -euo pipefail
-root=$(cd "$(dirname "$0")/../.." && pwd)
 export share=$1
 docs=$share/doc/assetmanagerd jails=$2/a1/jails other_jails=$2/a2/jails agent=$3 other=$4
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-am() { "$root/assetmanagerd" "$@" --endpoint "$agent"; }
+am() { assetmanagerd "$@" --endpoint "$agent"; }
 
 block() { # SECTION LANGUAGE
   sed -n "/^## $1/,/^## /p" "$docs/api/clients.md" | sed -n "/^\`\`\`$2/,/^\`\`\`\$/{/^\`/!p}"

@@ -35,16 +35,19 @@ if [ ! -d "$tests/dev/assetmanagerd/conformance" ] || [ ${#jars[@]} -eq 0 ]; the
   jars=("$root"/api-server/target/assetmanagerd-api-server-*.jar)
 fi
 
-# The suite starts a server for each of its configurations and waits ten seconds for it. Without the
-# optimising compiler, the server starts in time even on a busy machine. The JVM must not write to
-# standard output, which the suite reads.
+# The suite starts a server for each of its configurations and waits ten seconds for it. With the tests'
+# class archive and without the optimising compiler, the server starts in time even on a busy machine.
+arguments=$("$java" -cp "$tests:$root/cluster-tests/target/classes:${jars[0]}:$root/api-server/target/lib/*" \
+  dev.assetmanagerd.clustertests.ProductProgram)
+mapfile -t classes <<<"$arguments"
+
+# The JVM must not write to standard output, which the suite reads.
 run_suite() {
   "$bin/connectconformance" --mode server --conf "$here/config.yaml" \
     --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-16}" "$@" -- \
     "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xlog:all=off -Xmx256m \
     "@$root/storage/s3-server/src/main/resources/test-jvm.options" -XX:TieredStopAtLevel=1 \
-    -cp "$tests:${jars[0]}:$root/api-server/target/lib/*" \
-    dev.assetmanagerd.conformance.ConformanceServer
+    "${classes[@]}" dev.assetmanagerd.conformance.ConformanceServer
 }
 
 # The suite's client has a race: it stops reading just when the server reports that the deadline has

@@ -13,6 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,11 @@ final class ClassArchive {
     return arguments;
   }
 
+  /** Returns the archive, if this Java also accepts it for a copy of the jars with their times. */
+  static Optional<Path> forCopiedJars() {
+    return AHEAD_OF_TIME ? Optional.ofNullable(Made.FILE) : Optional.empty();
+  }
+
   /** Creates the archive when it is first needed. */
   private static final class Made {
     static final @Nullable Path FILE = find();
@@ -80,7 +86,7 @@ final class ClassArchive {
         }
         return file;
       } catch (IOException | RuntimeException e) {
-        System.out.println("nodes start more slowly, for there is no archive of classes: " + e);
+        System.err.println("nodes start more slowly, for there is no archive of classes: " + e);
         return null;
       }
     }

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -85,7 +86,7 @@ public final class ProductProgram {
 
   private static Stream<Path> entries(Predicate<Path> kind) {
     return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
-        .map(Path::of)
+        .map(entry -> Path.of(entry).normalize()) // archives are named after these paths
         .filter(kind);
   }
 
@@ -95,6 +96,26 @@ public final class ProductProgram {
       return List.of();
     }
     return List.of("--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow");
+  }
+
+  /** Returns the JVM arguments for another main class, which shares the program's class archive. */
+  public static List<String> helperJvmArguments() {
+    List<String> arguments = new ArrayList<>(jvmArguments());
+    arguments.addAll(ClassArchive.jvmArguments(List.of()));
+    // The class path must begin with that of the archive.
+    Set<Path> own = jars().stream().map(Path::getFileName).collect(Collectors.toSet());
+    Stream<String> others =
+        entries(entry -> !own.contains(entry.getFileName())).map(Path::toString);
+    arguments.add("-cp");
+    arguments.add(
+        Stream.concat(Stream.of(ownClassPath()), others)
+            .collect(Collectors.joining(File.pathSeparator)));
+    return arguments;
+  }
+
+  /** Prints {@link #helperJvmArguments} for scripts, one a line. */
+  public static void main(String[] none) {
+    helperJvmArguments().forEach(System.out::println);
   }
 
   /** Returns the command line that runs the program with these arguments. */

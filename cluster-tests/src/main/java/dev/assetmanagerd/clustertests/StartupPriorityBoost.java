@@ -25,6 +25,7 @@ final class StartupPriorityBoost {
         "head-start-" + node.id(),
         () -> {
           renice(process, -12);
+          renice(process, -12); // the JVM creates its main thread at about this moment
           Deadline end = Deadline.after(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
           await()
               .forever()

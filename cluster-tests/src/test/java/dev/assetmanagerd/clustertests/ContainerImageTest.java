@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -49,7 +50,8 @@ final class ContainerImageTest {
           "JAVA_HOME",
           System.getProperty("java.home"),
           "ASSETMANAGERD_JAVA_OPTS",
-          String.join(" ", TestJvm.options()),
+          String.join(" ", TestJvm.options())
+              + (Runtime.version().feature() < 25 ? "" : " -XX:-AOTReplayTraining"),
           "project",
           PROJECT.toString(),
           "debian",
@@ -77,8 +79,7 @@ final class ContainerImageTest {
         .isEmpty();
     run(
         """
-        chmod 755 . && mkdir -p program/lib && install -d -o nobody home
-        cp $project/assetmanagerd program/ && cp $project/api-server/target/{lib/*,assetmanagerd-api-server-*.jar} program/lib/
+        chmod 755 . && install -d -o nobody home
         echo "{version: 0.1, storage: {filesystem: {rootdirectory: $PWD/registry}}, http: {addr: '$registry'}}" >registry.yml
         cp -r $project/docs $debian/linux-image-*.deb home/
         echo '[fs_types]
@@ -86,13 +87,33 @@ final class ContainerImageTest {
             features = has_journal,extent,inline_data
           }' >mke2fs.conf
         """);
+    installProgram();
     registry = start("registry", "exec docker-registry serve registry.yml");
     startDev();
     run(
-        "$project/cluster-tests/pull/make-images . $registry; $project/cluster-tests/pull/make-programs $registry $debian/nginx.tar");
+        "$project/cluster-tests/pull/make-images . $registry busybox; $project/cluster-tests/pull/make-programs $registry $debian/nginx.tar");
     awaitDev();
     run(
         "assetmanagerd asset upload - --id init --type disk-image <overlay.tar; assetmanagerd channel move base/init init");
+  }
+
+  /**
+   * Copies the program to where the user nobody can read it. The launcher gets the tests' class
+   * archive and its order of the jars, because making the launcher's own archives takes minutes.
+   */
+  private void installProgram() throws Exception {
+    run(
+        """
+        mkdir program && cd program
+        cp -r --preserve=timestamps $project/assetmanagerd $project/api-server/target/{lib,assetmanagerd-api-server-*.jar} .
+        jars=$(ls $PWD/*.jar $PWD/lib/*.jar | LC_ALL=C sort | paste -sd:)
+        ln *.jar lib/
+        sed -i "/^find_archives$/a class_path=$jars node_classes=$PWD/archive client_classes=$PWD/archive" assetmanagerd
+        """);
+    Optional<Path> archive = ClassArchive.forCopiedJars();
+    if (archive.isPresent()) {
+      run("install -m 644 '" + archive.get() + "' program/archive");
+    }
   }
 
   private void startDev() {
@@ -276,6 +297,7 @@ final class ContainerImageTest {
   @Order(5)
   @Tag("images")
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
+    run("$project/cluster-tests/pull/make-images . $registry large");
     try (ChildProcess pull =
         start(
             "pull",

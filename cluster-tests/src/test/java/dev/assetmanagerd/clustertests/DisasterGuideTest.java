@@ -36,6 +36,8 @@ final class DisasterGuideTest {
       systemd-run() { env $(cat "${6#EnvironmentFile=}") "${@:7}"; }
       systemctl() {
         if [ $1 != enable ]; then kill $service; wait $service; fi
+        # If the first backup caught half of the upload, a later one has the VM.
+        [ $1 != disable ] || ls .dev/blobs/.notes/backups/*.tar.gz | tail -n +2 | xargs -r rm
         if [ $1 != disable ]; then
           env $(cat /etc/assetmanagerd/assetmanagerd.env) assetmanagerd serve &
           service=$!

@@ -38,7 +38,7 @@ final class MembershipTest {
       loops.startSlowly();
       cluster.start(n4);
       cluster.start(n5);
-      Awaitility.await().atMost(START_MAX).until(n4::isAnswering);
+      loops.throttleDuring(() -> Awaitility.await().atMost(START_MAX).until(n4::isAnswering));
       assertThat(n4.isReady()).as("ready before it is a member").isFalse();
       assertThat(membership.add(n4, true).getRole()).isEqualTo("listener");
       assertThat(new GrpcLeaseClient(n4::channel).referenceCount(assets.get(0), CALL_MAX))

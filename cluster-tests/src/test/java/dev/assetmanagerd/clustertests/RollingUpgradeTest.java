@@ -102,7 +102,7 @@ final class RollingUpgradeTest {
       assertRefused(
           Cli.run(List.of(first), "cluster", "upgrade"), "node " + leader.id() + " runs version");
       if (vms != null) {
-        vms.pauseOnBothReleases();
+        loops.throttleDuring(vms::pauseOnBothReleases);
       }
       makeLeader(nodes, first);
 
@@ -113,9 +113,9 @@ final class RollingUpgradeTest {
       assertThat(Cli.ok(List.of(first), "cluster check")).contains("equal");
       upgrade(cluster, leader, loops);
       if (vms != null) {
-        vms.pauseOnBothReleases();
+        loops.throttleDuring(vms::pauseOnBothReleases);
         vms.assertVmCallsNeedTheirLevel("cluster upgrade");
-        vms.assertLayersWaitForTheirLevel();
+        loops.throttleDuring(vms::assertLayersWaitForTheirLevel);
       }
 
       Cli.ok(nodes, "cluster upgrade");
@@ -156,7 +156,7 @@ final class RollingUpgradeTest {
     cluster.stop(node);
     cluster.install(node, Optional.empty());
     cluster.start(node);
-    cluster.awaitReady();
+    loops.throttleDuring(cluster::awaitReady);
     awaitMore(loops);
   }
 

@@ -36,16 +36,19 @@ final class SnapshotTest {
       loops.start();
       killOnce(cluster, victim, () -> !unfinished(victim).isEmpty());
       cluster.start(victim);
-      cluster.awaitReady();
+      loops.throttleDuring(cluster::awaitReady);
 
       cluster.kill(victim);
       cluster.wipe(victim);
-      CommandResult rebuild = cluster.run(victim, "node", "rebuild");
-      assertThat(rebuild.exitCode()).as(rebuild.output()).isZero();
+      loops.throttleDuring(
+          () -> {
+            CommandResult rebuild = cluster.run(victim, "node", "rebuild");
+            assertThat(rebuild.exitCode()).as(rebuild.output()).isZero();
+          });
       cluster.start(victim);
       killOnce(cluster, victim, new NodeFiles(victim)::receivesSnapshot);
       cluster.start(victim);
-      cluster.awaitReady();
+      loops.throttleDuring(cluster::awaitReady);
       var unused = loops.stop();
     }
     cluster.assertReplicasEqual();

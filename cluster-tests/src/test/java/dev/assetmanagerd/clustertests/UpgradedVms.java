@@ -66,9 +66,9 @@ final class UpgradedVms implements AutoCloseable {
   }
 
   void storeWithTheOldRelease() throws IOException {
-    upgraded.start(ProductProgram.classPathOf(oldTree));
-    alwaysOld.start(ProductProgram.classPathOf(oldTree));
-    alwaysNew.start(ProductProgram.ownClassPath());
+    upgraded.startOld();
+    alwaysOld.startOld();
+    alwaysNew.startNew();
     Cli.ok(
         cluster.nodes(),
         "asset upload --type disk-image --id file " + Files.write(work.resolve("file"), kernel));
@@ -159,7 +159,7 @@ final class UpgradedVms implements AutoCloseable {
   }
 
   void goOnUnderBothApis() throws IOException {
-    upgraded.start(ProductProgram.ownClassPath());
+    upgraded.startNew();
     assertThat(Cli.ok(cluster.nodes(), "vm list")).contains("stored-1", "running-2", "published");
     upgraded.awaitReady();
 
@@ -197,7 +197,7 @@ final class UpgradedVms implements AutoCloseable {
     }
     cluster.awaitReady();
 
-    upgraded.start(ProductProgram.classPathOf(oldTree));
+    upgraded.startOld();
     upgraded.awaitReady();
     traveller.publishDiff("");
     ownedTraveller.saveDiff(" --release");
@@ -206,7 +206,7 @@ final class UpgradedVms implements AutoCloseable {
     ownedTraveller.resume(alwaysNew, "vm prepare ");
 
     upgraded.kill();
-    upgraded.start(ProductProgram.ownClassPath());
+    upgraded.startNew();
     upgraded.awaitReady();
     ownedRunning.saveDiff(" --release");
     ownedRunning.resume(alwaysOld, "vm prepare ");
@@ -331,7 +331,17 @@ final class UpgradedVms implements AutoCloseable {
       this.id = id;
     }
 
-    void start(String classPath) {
+    void startOld() {
+      List<String> command = new ArrayList<>(ProductProgram.command(List.of(), List.of("agent")));
+      command.set(command.indexOf("-cp") + 1, ProductProgram.classPathOf(oldTree));
+      start(command);
+    }
+
+    void startNew() {
+      start(ProductProgram.command(List.of("agent")));
+    }
+
+    private void start(List<String> command) {
       Map<String, String> environment = new HashMap<>();
       Map.of(
               "AGENT_NODES",
@@ -355,8 +365,6 @@ final class UpgradedVms implements AutoCloseable {
               "OTEL_PROMETHEUS_PORT",
               Integer.toString(ports.next()))
           .forEach((name, value) -> environment.put(NodeLaunch.PREFIX + name, value));
-      List<String> command = new ArrayList<>(ProductProgram.command(List.of(), List.of("agent")));
-      command.set(command.indexOf("-cp") + 1, classPath);
       process =
           ChildProcess.start(
               id, command, environment, cluster.jailerDirectory().resolveSibling(id + ".log"));

@@ -7,6 +7,7 @@ import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,7 +79,11 @@ final class VmRecoveryTest {
   void savesSurviveAMistakenRehearsalAndALaggingReplica() throws Exception {
     Bucket bucket = Bucket.create();
     UnaryOperator<ClusterOptions> onBucket =
-        options -> bucket.asStore(options).withJvm(List.of(FAST_POLLS)).withLastingLeaders();
+        options ->
+            bucket
+                .asStore(options)
+                .withJvm(TestJvm.options("-Xmx512m", FAST_POLLS))
+                .withLastingLeaders();
     cluster = clusters.start(3, onBucket);
     uploadImage();
     String host = startAgent();
@@ -282,6 +287,7 @@ final class VmRecoveryTest {
         AgentProcess.unsupervised(
             cluster, cluster.blobDirectory().resolveSibling("host-" + agents.size()));
     agents.add(agent);
+    agent.awaitListening();
     return agent.uri().getAuthority();
   }
 

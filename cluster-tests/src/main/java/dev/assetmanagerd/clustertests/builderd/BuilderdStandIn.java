@@ -15,6 +15,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -47,13 +48,9 @@ public final class BuilderdStandIn implements AutoCloseable {
   public static BuilderdStandIn start(Path log) {
     FreePorts ports = new FreePorts();
     int port = ports.next();
-    List<String> command =
-        TestJvm.command(
-            "-Xmx256m",
-            "-cp",
-            ProductProgram.classPath(),
-            StandInMain.class.getName(),
-            Integer.toString(port));
+    List<String> command = new ArrayList<>(TestJvm.command("-Xmx256m"));
+    command.addAll(ProductProgram.helperJvmArguments());
+    command.addAll(List.of(StandInMain.class.getName(), Integer.toString(port)));
     BuilderdStandIn standIn =
         new BuilderdStandIn(ports, port, ChildProcess.start("builderd", command, Map.of(), log));
     try {

@@ -6,6 +6,7 @@ import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,8 +51,8 @@ final class LeaseLoop {
     return ledger;
   }
 
-  void run(Duration interval) {
-    for (int round = 1; !stopped(interval.toMillis()); round++) {
+  void run(Supplier<Duration> interval) {
+    for (int round = 1; !stopped(interval.get().toMillis()); round++) {
       String lease = persistent ? acquirePersistently() : acquireOnce();
       if (lease == null) {
         continue;

@@ -24,12 +24,14 @@ import java.util.concurrent.TimeUnit;
 public final class LeaseLoops implements AutoCloseable {
   private static final Duration END_MAX = Duration.ofSeconds(60);
   private static final Duration SLOW_INTERVAL = Duration.ofMillis(250);
+  private static final Duration THROTTLED_INTERVAL = Duration.ofSeconds(2);
 
   private final ExecutorService threads;
   private final CountDownLatch stop = new CountDownLatch(1);
   private final AckClock acks = new AckClock();
   private final List<LeaseLoop> loops = new ArrayList<>();
   private final List<Future<?>> running = new ArrayList<>();
+  private volatile boolean throttled;
 
   /** Prepares one loop per asset. */
   public LeaseLoops(List<Node> nodes, List<String> assetIds) {
@@ -65,13 +67,29 @@ public final class LeaseLoops implements AutoCloseable {
 
   private void start(Duration interval) {
     for (LeaseLoop loop : loops) {
-      running.add(threads.submit(() -> loop.run(interval)));
+      running.add(threads.submit(() -> loop.run(() -> throttled ? THROTTLED_INTERVAL : interval)));
     }
   }
 
   /** Starts all loops with a few calls a second, which leaves the cores to nodes that start. */
   public void startSlowly() {
     start(SLOW_INTERVAL);
+  }
+
+  /** A step of a test. */
+  public interface Step<E extends Exception> {
+    /** Takes the step. */
+    void run() throws E;
+  }
+
+  /** Calls less often during a step that mostly needs CPU, such as the start of a JVM. */
+  public <E extends Exception> void throttleDuring(Step<E> step) throws E {
+    throttled = true;
+    try {
+      step.run();
+    } finally {
+      throttled = false;
+    }
   }
 
   /**

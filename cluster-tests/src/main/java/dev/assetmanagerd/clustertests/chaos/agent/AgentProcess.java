@@ -42,10 +42,10 @@ public final class AgentProcess implements AutoCloseable {
     this(cluster, directory, options, ProductProgram.command(List.of("agent")), true);
   }
 
-  /** Starts an agent that needs neither Python nor a class archive. It cannot be restarted. */
+  /** Starts an agent that does not need Python. It cannot be restarted. */
   public static AgentProcess unsupervised(TestCluster cluster, Path directory) throws IOException {
     return new AgentProcess(
-        cluster, directory, Map.of(), ProductProgram.command(List.of(), List.of("agent")), false);
+        cluster, directory, Map.of(), ProductProgram.command(List.of("agent")), false);
   }
 
   AgentProcess(

@@ -99,6 +99,7 @@ public final class VmRun {
             .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
     try (TestCluster nodes = TestCluster.start(options);
         Closer all = Closer.create()) {
+      nodes.giveHeadStarts();
       SaveCounts counts = new SaveCounts();
       List<VmHost> hosts =
           List.of(

@@ -97,7 +97,8 @@ final class FaultLoop {
               LOOK_MILLIS,
               LOOK_MILLIS,
               TimeUnit.MILLISECONDS);
-      while (!over.await(pause(random), TimeUnit.MILLISECONDS)) {
+      while (!over.await(
+          pause(random, history.amounts().since(before).faults()), TimeUnit.MILLISECONDS)) {
 
         nemeses.get(random.nextInt(nemeses.size())).round().of(scene);
         rounds++;
@@ -130,7 +131,13 @@ final class FaultLoop {
     return nanos >= lengthNanos && (enough || nanos >= mostNanos);
   }
 
-  private static long pause(SplittableRandom random) {
-    return random.nextLong(PAUSE_LEAST.toMillis(), PAUSE_MOST.toMillis());
+  /**
+   * A run that has had its number of faults lacks only successful calls. Its pauses grow, because a
+   * slow machine may need all of a short one for the election.
+   */
+  private long pause(SplittableRandom random, long faults) {
+    long surplus = options.faults() == 0 ? 0 : Math.max(0, faults + 1 - options.faults());
+    return random.nextLong(PAUSE_LEAST.toMillis(), PAUSE_MOST.toMillis())
+        + surplus * PAUSE_MOST.toMillis();
   }
 }
