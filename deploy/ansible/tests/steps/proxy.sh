@@ -15,9 +15,11 @@ port_of() { # NAME of a watch
     awk -v pid="pid=$(property 2 "$1" MainPID)," 'index($0, pid) { print $3 }' | grep .
 }
 
+has_logged() { on "$1" "journalctl --unit $2 --since @$3 | grep -q '$4'"; } # HOST UNIT SINCE PATTERN
+
 step_proxy() {
   step "a client that knows only the proxy of its host, while that host's node stops and returns"
-  local client said ports
+  local client said ports since
   on_stdin 2 'cat >/root/keepalive' <"$here/keepalive"
   on 2 python3 /root/keepalive kernel /srv/assetmanagerd/jails >"$WORK/keepalive.log" 2>&1 &
   client=$!
@@ -38,17 +40,26 @@ step_proxy() {
   [[ $(port_of at-another-node) == "$ports" ]] || fail "a stream was cut when the node returned"
   no_leases
 
-  step "the proxy while no node is ready"
+  step "the proxy while no node reaches the store"
   begin_watch at-own-node
   ports=$(port_of at-another-node && port_of at-own-node)
+  since=$EPOCHSECONDS
   mv "$WORK/blobs/.staging" "$WORK/staging-away"
-  for host in 1 2 3 4; do await is_not_ready "$host"; done
-  sleep 5 # until the proxy has seen it
+  for host in 1 2 3 4; do await has_logged "$host" assetmanagerd "$since" 'staging is missing'; done
+  sleep 5 # until the proxy would have seen a change
+  for host in 1 2 3 4; do await is_ready "$host"; done
   asset_through_proxy get kernel
   mv "$WORK/staging-away" "$WORK/blobs/.staging"
   cli 1 cluster upgrade-check --wait 2m --timeout 3m
   [[ $(port_of at-another-node && port_of at-own-node) == "$ports" ]] || fail "a stream was cut while the store was away"
   on 2 systemctl stop at-another-node at-own-node
+
+  step "the proxy while it finds no node ready, because it trusts none"
+  since=$EPOCHSECONDS
+  on 2 'cd /etc/assetmanagerd-proxy && mv ca.crt ca.kept && cp proxy.crt ca.crt && systemctl reload assetmanagerd-proxy'
+  await has_logged 2 assetmanagerd-proxy "$since" 'ready.* has no server available'
+  asset_through_proxy get kernel
+  on 2 'cd /etc/assetmanagerd-proxy && mv ca.kept ca.crt && systemctl reload assetmanagerd-proxy'
 }
 
 step_take_port() {

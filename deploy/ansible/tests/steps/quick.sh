@@ -3,8 +3,8 @@
 step_quick_hosts() {
   HOSTS=5 step_hosts
   sed -i '/^    n1:$/d' "$WORK/three.yml"
-  # Class archives take more CPU than they save in so few starts.
-  for host in 1 2 3 5; do on "$host" systemctl --quiet mask assetmanagerd-classes.service; done
+  # The class archives of nodes and agents take more CPU than they save in so few starts.
+  for host in 1 2 3 5; do on "$host" touch /etc/only-client-classes; done
 }
 
 step_quick_site() {

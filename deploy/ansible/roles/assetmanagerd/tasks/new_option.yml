@@ -30,13 +30,13 @@
   check_mode: false
   when: assetmanagerd__option_here.stdout == 'new'
 
-# An older program would refuse it.
+# An older program would refuse it. The package's script names these options, and reading it starts no JVM.
 - name: Ask whether the program knows the option {{ assetmanagerd__option.name }}
-  ansible.builtin.command: assetmanagerd config reference
-  register: assetmanagerd__reference
+  ansible.builtin.command: dpkg-query --control-show assetmanagerd postinst
+  register: assetmanagerd__script
   changed_when: false
   # A dry run has not installed the package.
-  failed_when: assetmanagerd__reference.rc != 0 and not ansible_check_mode
+  failed_when: assetmanagerd__script.rc != 0 and not ansible_check_mode
   check_mode: false
   vars:
     answers: "{{ ([assetmanagerd__option_here] + assetmanagerd__option_there.results | default([])) | map(attribute='stdout', default='unknown') }}"
@@ -45,4 +45,4 @@
 - name: Keep whether to set the option {{ assetmanagerd__option.name }}
   ansible.builtin.set_fact:
     assetmanagerd__new_options: >-
-      {{ {assetmanagerd__option.name: true} if assetmanagerd__option.name in assetmanagerd__reference.stdout | default('') else {} }}
+      {{ {assetmanagerd__option.name: true} if assetmanagerd__option.name in assetmanagerd__script.stdout | default('') else {} }}
