@@ -111,19 +111,28 @@ step_dead_node() {
   on 1 systemctl start assetmanagerd
 }
 
+hang() { # DIRECTORY on host 1: gets a FUSE mount whose server never answers
+  on 1 systemd-run --unit "hang-${1##*/}" "bash -c 'exec 3<>/dev/fuse; mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other hang $1; sleep infinity'"
+  await on 1 "grep -q '^hang $1 ' /proc/mounts"
+  ! on 1 timeout --signal KILL 1 stat "$1" || fail "$1 does not hang"
+}
+
 step_hanging_share() {
   step "the agent beside a node restarts and serves its cache while their share hangs"
   local agent=(--endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt)
   await on 1 assetmanagerd asset prepare kernel --target /srv/assetmanagerd/jails/before-hang "${agent[@]}"
-  # A FUSE mount whose server never answers.
-  on 1 systemd-run --unit hang "bash -c 'exec 3<>/dev/fuse; mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other hang /mnt/vm-assets; sleep infinity'"
-  await on 1 grep -q ^hang /proc/mounts
-  ! on 1 timeout --signal KILL 1 stat /mnt/vm-assets || fail "the share does not hang"
+  # The sample options suggest this place, beside the agent's own directories.
+  hang /srv/assetmanagerd/blobs
+  on 1 'mount --mkdir --types tmpfs other /srv/assetmanagerd/other && echo seen >/srv/assetmanagerd/other/file'
+  play site "${upgrade[@]}" --limit n1 --tags untagged
+  hang /mnt/vm-assets
   on 1 timeout 120 systemctl restart assetmanagerd-agent || fail "the agent does not start"
   await on 1 assetmanagerd asset prepare kernel --target /srv/assetmanagerd/jails/during-hang "${agent[@]}"
+  on 1 'test "$(stat --format %h /srv/assetmanagerd/jails/during-hang/vmlinux)" -gt 1' || fail "the kernel is no link"
+  agent_sees 1 /srv/assetmanagerd/other/file || fail "the agent has lost another mount"
   on 1 "timeout 60 systemd-run --wait -p ProtectSystem=strict -p 'ReadWritePaths=$(property 1 assetmanagerd ReadWritePaths)' true" ||
     fail "systemd would not start the node"
-  on 1 'systemctl stop hang && umount --lazy /mnt/vm-assets && rm -r /srv/assetmanagerd/jails/*-hang'
+  on 1 'systemctl stop hang-{blobs,vm-assets} && umount --lazy /mnt/vm-assets /srv/assetmanagerd/{blobs,other} && rm -r /srv/assetmanagerd/jails/*-hang'
 }
 
 step_reloads() {

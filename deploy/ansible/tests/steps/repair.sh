@@ -56,7 +56,7 @@ step_same_version() {
 }
 
 step_retire_host() {
-  step "retire_host: it waits for the host's VM, and then shuts the host out"
+  step "retire_host: it waits for the host's VM, and then shuts the host out, although the first node is down"
   local agent=(--endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt) vm=(--target /srv/assetmanagerd/jails/last)
   local options=("${upgrade[@]}" -e assetmanagerd_retired_host=vm1)
   on 5 cat /etc/assetmanagerd-agent/agent.{crt,key} | on_stdin 1 'install -m 600 /dev/stdin /root/vm1.pem'
@@ -66,7 +66,10 @@ step_retire_host() {
   rejected 5 upgrade "HOST_ID would change" "${upgrade[@]}" --limit vm1 -e assetmanagerd_agent_host_id=renamed
   refused retire_host "it owns last" "${options[@]}" -e assetmanagerd_agent_drain_timeout=10s
   on 5 assetmanagerd vm save last --release --no-wait "${agent[@]}"
-  play retire_host "${options[@]}"
+  echo "assetmanagerd: {hosts: {n1: {ansible_port: 1}}}" >"$WORK/dead.yml"
+  on 1 systemctl stop assetmanagerd
+  play retire_host "${options[@]}" -i "$WORK/dead.yml"
+  on 1 systemctl start assetmanagerd
   [[ $(cli 1 asset get kernel --tls-cert /root/vm1.pem --tls-key /root/vm1.pem 2>&1) == *revoked* ]] || fail "the host still has access"
   [[ -z $(on 5 'ss --no-header --listening --tcp sport = :8093; pgrep java; ls -d /var/lib/assetmanagerd-agent 2>/dev/null; ls /srv/assetmanagerd/agent-cache') ]] ||
     fail "the agent is left"

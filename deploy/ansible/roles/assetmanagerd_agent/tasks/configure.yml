@@ -51,6 +51,7 @@
   assetmanagerd.cluster.sandbox_paths:
     paths: "{{ assetmanagerd_agent__hidden | list }}"
     keep: "{{ (assetmanagerd_agent__options.values() | join(',') ~ ',' ~ assetmanagerd_agent_java_options) | regex_findall('/[^, ]+') }}"
+    writable: "{{ ['/srv/assetmanagerd', assetmanagerd_files_dir] }}"
   register: assetmanagerd_agent__inaccessible
   when: assetmanagerd_agent__is_node
 

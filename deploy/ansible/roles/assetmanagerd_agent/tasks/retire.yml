@@ -7,7 +7,6 @@
 - name: Drain and revoke the host
   when: assetmanagerd_agent__set_up.stat.exists
   vars:
-    node: "{{ groups[assetmanagerd_group][0] }}"
     as_operator: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINTS': assetmanagerd_agent__nodes.values() | join(',')}) }}"
     id: "{{ assetmanagerd_agent__options.HOST_ID }}"
   block:
@@ -24,10 +23,13 @@
         fail_msg: "Start the agent of {{ id }}: only it knows whether a pause is pending."
         quiet: true
 
+    - name: Choose a node that answers
+      ansible.builtin.import_tasks: choose_node.yml
+
     - name: Wait until nothing is only on the host
       ansible.builtin.command: assetmanagerd host drain {{ id | quote }} --timeout {{ assetmanagerd_agent_drain_timeout | quote }}
       environment: "{{ as_operator }}"
-      delegate_to: "{{ node }}"
+      delegate_to: "{{ assetmanagerd_agent__node }}"
       changed_when: false
 
     - name: Stop the agent
@@ -54,7 +56,7 @@
     - name: Revoke the host
       ansible.builtin.command: assetmanagerd host revoke {{ id | quote }}
       environment: "{{ as_operator }}"
-      delegate_to: "{{ node }}"
+      delegate_to: "{{ assetmanagerd_agent__node }}"
       changed_when: true
       when: assetmanagerd__tls != 'disabled'
 

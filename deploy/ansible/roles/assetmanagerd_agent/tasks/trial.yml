@@ -17,9 +17,11 @@
     quiet: true
   when: assetmanagerd__tls == 'file'
 
+- name: Choose a node that answers
+  ansible.builtin.import_tasks: choose_node.yml
+
 - name: Try the agents
   vars:
-    node: "{{ groups[assetmanagerd_group][0] }}"
     as_operator: "{{ assetmanagerd__cli | combine({'ASSETMANAGERD_ENDPOINTS': assetmanagerd_agent__nodes.values() | join(',')}) }}"
     asset: "{{ assetmanagerd_agent__upload.stdout_lines[0] }}"
     target: "{{ assetmanagerd_agent__options.PREPARE_ROOTS | split(',') | first | trim }}/{{ asset }}"
@@ -40,7 +42,7 @@
         echo "$id" >"$file"
         assetmanagerd asset upload "$file" --type disk-image --id "$id" --name "$id"
       environment: "{{ as_operator }}"
-      delegate_to: "{{ node }}"
+      delegate_to: "{{ assetmanagerd_agent__node }}"
       run_once: true
       register: assetmanagerd_agent__upload
       changed_when: false
@@ -96,7 +98,7 @@
     - name: Delete the asset
       ansible.builtin.command: assetmanagerd asset delete {{ asset }} --now --force
       environment: "{{ as_operator }}"
-      delegate_to: "{{ node }}"
+      delegate_to: "{{ assetmanagerd_agent__node }}"
       run_once: true
       changed_when: false
       when: assetmanagerd_agent__upload.rc | default(1) == 0

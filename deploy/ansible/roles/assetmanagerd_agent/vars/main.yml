@@ -3,6 +3,11 @@
 assetmanagerd_agent__is_node: "{{ inventory_hostname in groups[assetmanagerd_group] | default([]) }}"
 assetmanagerd_agent__first_node: "{{ hostvars[groups[assetmanagerd_group][0]] }}"
 
+# From tasks/choose_node.yml. Ansible needs a host to delegate to even for a task that it skips.
+assetmanagerd_agent__reached: >-
+  {{ assetmanagerd_agent__answers.results | default([]) | selectattr('stat.path', 'defined') | map(attribute='item') | list }}
+assetmanagerd_agent__node: "{{ (assetmanagerd_agent__reached + [inventory_hostname]) | first }}"
+
 # NODE: API_HOST:PORT of all members.
 assetmanagerd_agent__nodes: >-
   {%- set nodes = {} -%}
@@ -65,9 +70,9 @@ assetmanagerd_agent__writable: >-
       + (assetmanagerd_agent__options.PREPARE_ROOTS | split(',') | map('trim') | map('regex_replace', '^/srv/(?!assetmanagerd(/|$)).*', '/srv')))
      | select | unique | reject('match', '/srv/assetmanagerd(/|$)') }}
 
-# What a node on this host has in other places than the package's service hides.
+# Where a node on this host keeps things.
 assetmanagerd_agent__hidden: >-
-  {{ ([assetmanagerd_data_dir, assetmanagerd_files_dir ~ '/cache']
+  {{ ([assetmanagerd_data_dir, assetmanagerd_files_dir ~ '/cache', '/srv/assetmanagerd/blobs']
       + (['CACHE_DIR', 'LOCAL_STORAGE_PATH', 'NFS_PATH', 'TLS_KEY_FILE', 'S3_ACCESS_KEY_ID_FILE', 'S3_SECRET_ACCESS_KEY_FILE']
          | map('extract', assetmanagerd_config) | select('defined'))
       + (['LOCAL_STORAGE_PATH', 'NFS_PATH'] | map('extract', assetmanagerd_next_store | default({}, true)) | select('defined'))
