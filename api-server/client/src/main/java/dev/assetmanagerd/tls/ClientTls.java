@@ -9,6 +9,12 @@ import javax.net.ssl.SSLException;
 
 /** TLS for clients that end before their certificate expires, such as commands. */
 public final class ClientTls {
+  /**
+   * Netty passes each key through a key store in memory, with an empty password. The default type
+   * would hash that password thousands of times, which takes longer than a handshake.
+   */
+  static final String KEY_STORE_TYPE = "JKS";
+
   private ClientTls() {}
 
   /**
@@ -20,6 +26,7 @@ public final class ClientTls {
     try {
       SslContext context =
           GrpcSslContexts.forClient()
+              .keyStoreType(KEY_STORE_TYPE)
               .keyManager(identity.key(), identity.chain())
               .trustManager(identity.authorities())
               .build();

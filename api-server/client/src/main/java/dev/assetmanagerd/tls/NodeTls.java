@@ -179,7 +179,7 @@ public final class NodeTls implements AutoCloseable {
 
   /** Configures a server that accepts nodes and all other known clients. */
   public void server(SslContextBuilder context) {
-    context.protocols(protocols);
+    context.protocols(protocols).keyStoreType(ClientTls.KEY_STORE_TYPE);
     if (!rules.byHost()) {
       context.trustManager(known);
     }

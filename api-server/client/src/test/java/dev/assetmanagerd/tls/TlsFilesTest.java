@@ -76,6 +76,7 @@ class TlsFilesTest {
             + pem(form, content));
 
     assertThat(read().certificate()).as("whose key it is").isEqualTo(issued.getCertificate());
+    assertThat(ClientTls.of(read())).as("Netty takes the key").isNotNull();
   }
 
   @Test
