@@ -16,6 +16,18 @@ public final class HostCommands {
         .addSubcommand("token", new TokenCommand());
   }
 
+  /** Adds the commands that include the one with this name. Returns false if there is none. */
+  public static boolean addNamedTo(CommandLine root, String name) {
+    switch (name) {
+      case "config", "doctor", "node", "token" -> addTo(root);
+      case "backup" -> addBackupsTo(root);
+      default -> {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Adds the commands for backups. Some of them need no running node. */
   public static void addBackupsTo(CommandLine root) {
     CliCommands.addBackupsTo(root, ConfiguredBackupReader::readFile)

@@ -62,8 +62,16 @@ public final class Main implements Callable<Integer> {
       return reporting(root.addSubcommand(AGENT, new AgentCommand()));
     }
     // In a VM's command, @FILE is a word like any other.
-    return (CliCommands.addNamedTo(root, arguments) ? reporting(root) : commandLine())
+    return (CliCommands.addNamedTo(root, arguments) ? reporting(root) : withHostCommands(arguments))
         .setExpandAtFiles(Stream.of(arguments).noneMatch(word -> word.startsWith("--command")));
+  }
+
+  /** Returns the commands of this host if the arguments begin with one, and otherwise all. */
+  private static CommandLine withHostCommands(String... arguments) {
+    CommandLine root = new CommandLine(new Main());
+    return arguments.length > 0 && HostCommands.addNamedTo(root, arguments[0])
+        ? reporting(root)
+        : commandLine();
   }
 
   /** Returns the program with all its commands. */
