@@ -2,13 +2,19 @@ package dev.assetmanagerd.s3server;
 
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Main class of the server's process. Runs the server's own main method, and ends the process when
  * its parent has ended for any reason.
  */
 final class ChildMain {
+  /** With this property, the process also waits until its working directory is deleted. */
+  static final String OUTLIVES_PARENT = "outlives-parent";
+
   private ChildMain() {}
 
   public static void main(String[] args) throws ReflectiveOperationException {
@@ -32,6 +38,9 @@ final class ChildMain {
       }
     } catch (IOException e) {
       System.err.println("The parent is gone: " + e);
+    }
+    while (Boolean.getBoolean(OUTLIVES_PARENT) && Files.exists(Path.of("").toAbsolutePath())) {
+      LockSupport.parkNanos(500_000_000);
     }
     Runtime.getRuntime().halt(0);
   }

@@ -3,8 +3,10 @@ package dev.assetmanagerd.s3server;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -25,14 +27,16 @@ public final class S3Server implements AutoCloseable {
   public static final String SECRET = "5ec4e7".repeat(10) + "0000";
 
   private static final FreePorts PORTS = new FreePorts();
-  private static final Duration START_LIMIT = Duration.ofMinutes(2);
+  private static final Duration START_LIMIT = Duration.ofMinutes(5);
   private static final Pattern STARTED = Pattern.compile("Tomcat started on ports? (\\d+) ");
 
-  private final ServerProcess process;
+  private final Path directory;
+  private final Runnable stop;
   private final URI endpoint;
 
-  private S3Server(ServerProcess process, URI endpoint) {
-    this.process = process;
+  private S3Server(Path directory, Runnable stop, URI endpoint) {
+    this.directory = directory;
+    this.stop = stop;
     this.endpoint = endpoint;
   }
 
@@ -40,6 +44,34 @@ public final class S3Server implements AutoCloseable {
   public static S3Server start() throws IOException {
 
     Path directory = Files.createTempDirectory("s3-server");
+    ServerProcess process = startMock(directory, false);
+    return new S3Server(directory, process::close, endpointOf(process));
+  }
+
+  /** Uses the server in a directory, and starts it if no other JVM has. */
+  private static S3Server join(Path directory) throws IOException {
+    Path address = Files.createDirectories(directory).resolve("endpoint");
+    try (FileChannel lock =
+        FileChannel.open(
+            directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+      lock.lock();
+      if (Files.exists(address)) {
+        S3Server running = new S3Server(directory, () -> {}, URI.create(Files.readString(address)));
+        if (running.tryToStore().isPresent()) {
+          return running;
+        }
+      }
+      URI endpoint = endpointOf(startMock(Files.createTempDirectory(directory, "server"), true));
+      Files.writeString(address, endpoint.toString());
+      return new S3Server(directory, () -> {}, endpoint);
+    }
+  }
+
+  private static URI endpointOf(ServerProcess mock) throws IOException {
+    return URI.create("http://127.0.0.1:" + mock.awaitLine(STARTED, START_LIMIT));
+  }
+
+  private static ServerProcess startMock(Path directory, boolean outlivesJvm) throws IOException {
     List<String> args =
         List.of(
             "--server.address=127.0.0.1",
@@ -50,11 +82,12 @@ public final class S3Server implements AutoCloseable {
             "--logging.level.root=WARN",
             "--logging.level.org.springframework.boot.tomcat.TomcatWebServer=INFO",
             "--com.adobe.testing.s3mock.store.root=" + directory.resolve("data"));
-    ServerProcess process =
-        ServerProcess.start(
-            directory, "s3mock.classpath", "com.adobe.testing.s3mock.S3MockApplication", args);
-    String port = process.awaitLine(STARTED, START_LIMIT);
-    return new S3Server(process, URI.create("http://127.0.0.1:" + port));
+    return ServerProcess.start(
+        directory,
+        outlivesJvm,
+        "s3mock.classpath",
+        "com.adobe.testing.s3mock.S3MockApplication",
+        args);
   }
 
   static S3Server start(RealServer kind) throws IOException {
@@ -68,7 +101,9 @@ public final class S3Server implements AutoCloseable {
             Files.createTempDirectory("s3-server"),
             "KEY=%s SECRET=%s; mkdir data; %s".formatted(KEY, SECRET, kind.script),
             ports);
-    S3Server server = new S3Server(process, URI.create("http://127.0.0.1:" + ports.get(0)));
+    S3Server server =
+        new S3Server(
+            process.directory(), process::close, URI.create("http://127.0.0.1:" + ports.get(0)));
     var unused = process.await(server::tryToStore, START_LIMIT);
     // A new SeaweedFS can take 20 s for the first object of its second bucket.
     unused = process.await(server::tryToStore, START_LIMIT);
@@ -90,7 +125,7 @@ public final class S3Server implements AutoCloseable {
    * learn of that.
    */
   public void damage(String bucket, String key, byte[] bytes) throws IOException {
-    Path file = process.directory().resolve("data").resolve(bucket).resolve(key);
+    Path file = directory.resolve("data").resolve(bucket).resolve(key);
     if (Files.isRegularFile(file)) {
       Files.write(file, bytes);
     } else {
@@ -103,7 +138,11 @@ public final class S3Server implements AutoCloseable {
     return SigV4Request.get(endpoint.resolve("/" + bucket + "/" + key));
   }
 
-  /** Returns the server that all tests in this JVM share. It ends with the JVM; do not close it. */
+  /**
+   * Returns the server that all tests in this JVM share. Do not close it; it ends with the JVM. If
+   * ASSETMANAGERD_TEST_S3MOCK_DIR names a directory, all JVMs share one server, which ends when
+   * that directory is deleted.
+   */
   public static S3Server shared() {
     return Shared.SERVER;
   }
@@ -132,7 +171,7 @@ public final class S3Server implements AutoCloseable {
   /** Kills the server and deletes its data. */
   @Override
   public void close() {
-    process.close();
+    stop.run();
   }
 
   private static final class Shared {
@@ -140,7 +179,8 @@ public final class S3Server implements AutoCloseable {
 
     private static S3Server startShared() {
       try {
-        S3Server server = start();
+        String directory = System.getenv("ASSETMANAGERD_TEST_S3MOCK_DIR");
+        S3Server server = directory == null ? start() : join(Path.of(directory).toAbsolutePath());
         Runtime.getRuntime().addShutdownHook(new Thread(server::close, "s3-server-stop"));
         return server;
       } catch (IOException e) {

@@ -37,12 +37,18 @@ final class ServerProcess implements AutoCloseable {
    * Starts it.
    *
    * @param directory working directory, deleted when this is closed
+   * @param outlivesJvm whether it runs until its directory is deleted, or ends with this JVM
    * @param classPathResource resource with the server's class path, which the build creates
    */
   static ServerProcess start(
-      Path directory, String classPathResource, String mainClass, List<String> args)
+      Path directory,
+      boolean outlivesJvm,
+      String classPathResource,
+      String mainClass,
+      List<String> args)
       throws IOException {
-    List<String> command = new ArrayList<>(TestJvm.command("-Xmx384m", "-XX:-UsePerfData"));
+    List<String> command = new ArrayList<>(TestJvm.command("-Xmx768m", "-XX:-UsePerfData"));
+    command.add("-D" + ChildMain.OUTLIVES_PARENT + "=" + outlivesJvm);
     command.add("-Djava.io.tmpdir=" + directory);
     command.addAll(List.of("-cp", ownClasses() + ":" + resource(classPathResource)));
     command.addAll(List.of(ChildMain.class.getName(), mainClass));
