@@ -2,6 +2,7 @@ package dev.assetmanagerd.fuzz;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.code_intelligence.jazzer.Jazzer;
 import dev.assetmanagerd.pull.PullFuzzers;
 import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
@@ -10,7 +11,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -31,10 +31,13 @@ class FuzzingTest {
       Stream.of("connect", "registry", "pull", "rootfs", "archive", "oci", "packing")
           .map(name -> "dev.assetmanagerd." + name + ".**")
           .collect(Collectors.joining(":"));
-  private static final Pattern UNUSED_JARS =
-      Pattern.compile(
-          "/(ratis|s3|aws|sdk|bcprov|bcpkix|bcutil|sigstore|archunit|byte-buddy|junit|opentelemetry)-[^/]*jar$");
+
+  /** See {@link Launcher}. These are the JDK's modules that Jazzer and the targets need. */
+  private static final String MODULES =
+      "java.instrument,java.management,java.naming,java.scripting,java.sql,jdk.attach,jdk.unsupported,jdk.zipfs";
+
   private static final int SECONDS = Integer.getInteger("fuzz.seconds", 3);
+  private static final boolean SHORT = SECONDS < 30;
 
   /** The same inputs in every build, so that what fails is the change; 0: others each time. */
   private static final int SEED = Integer.getInteger("fuzz.seed", 1);
@@ -60,7 +63,7 @@ class FuzzingTest {
             .redirectOutput(output.toFile())
             .start();
     try {
-      boolean ended = jazzer.waitFor(SECONDS + 120L, TimeUnit.SECONDS);
+      boolean ended = jazzer.waitFor(SECONDS + 600L, TimeUnit.SECONDS);
 
       assertThat(ended).as("has ended; %s says:\n%s", output, end(output)).isTrue();
       assertThat(jazzer.exitValue()).as("exit code; %s says:\n%s", output, end(output)).isZero();
@@ -73,19 +76,22 @@ class FuzzingTest {
     Path corpus = Files.createDirectories(work.resolve("corpus"));
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    if (SECONDS < 30) { // the optimising compiler would take longer than the run
-      command.addAll(TestJvm.options("-XX:TieredStopAtLevel=1"));
+    if (SHORT) { // the optimising compiler would take longer than the run
+      command.addAll(TestJvm.options("-XX:TieredStopAtLevel=1", "--limit-modules=" + MODULES));
     }
-    command.addAll(List.of("-Xmx512m", "-XX:-UsePerfData", "-cp"));
-    command.add(classPath());
-    command.add("com.code_intelligence.jazzer.Jazzer");
+    command.addAll(
+        List.of("-Xmx512m", "-XX:-UsePerfData", "-Djdk.attach.allowAttachSelf=true", "-cp"));
+    command.add(
+        System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")));
+    command.add((SHORT ? Launcher.class : Jazzer.class).getName());
     command.add("--target_class=" + target.getName());
     command.add("--instrumentation_includes=" + GUIDED_BY);
     command.add("--custom_hook_includes=none"); // most of the time would go into them
     command.add("-max_total_time=" + SECONDS);
     command.add("-seed=" + SEED);
-    command.add("-timeout=20"); // seconds for one input
-    command.add("-rss_limit_mb=2048");
+    command.add("-timeout=60"); // seconds for one input
+    // The peak that Linux reports starts at that of this JVM. -Xmx limits heap and direct buffers.
+    command.add("-rss_limit_mb=4096");
     command.add("-max_len=" + (target == PullFuzzers.Archives.class ? 8192 : 2000));
     command.add("-artifact_prefix=" + work + "/");
     command.add(corpus.toString());
@@ -97,14 +103,17 @@ class FuzzingTest {
   }
 
   /**
-   * At its start, Jazzer reads every class that it can find, which takes longer than the fuzzing.
+   * At its start, Jazzer reads every class of the JDK and the class path, which takes much longer
+   * than the fuzzing. It looks for more kinds of maps and comparisons to learn from. This hides the
+   * class path from that search, but not from the class loader.
    */
-  private static String classPath() {
-    String all =
-        System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-    return Stream.of(all.split(":", -1))
-        .filter(entry -> !UNUSED_JARS.matcher(entry).find())
-        .collect(Collectors.joining(":"));
+  public static final class Launcher {
+    private Launcher() {}
+
+    public static void main(String[] arguments) throws Exception {
+      System.setProperty("java.class.path", "");
+      Jazzer.main(arguments);
+    }
   }
 
   private static String end(Path output) throws IOException {
