@@ -46,6 +46,11 @@ public final class CliFixture implements AutoCloseable {
     return service.stub();
   }
 
+  /** Adds a small image much faster than a command. */
+  void addImage(String name) {
+    service.upload(ServiceFixture.rootfs(name), new byte[] {1});
+  }
+
   public Path blobDirectory() {
     return service.blobDirectory;
   }

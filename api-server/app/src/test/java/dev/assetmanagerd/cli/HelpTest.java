@@ -108,7 +108,7 @@ class HelpTest {
       assertThat(tab.apply("asset upload r")).containsExactly("files");
 
       for (int i = 0; i < 120; i++) {
-        cli.ok("asset upload " + cli.image("x") + " --type rootfs --name ba");
+        cli.node.addImage("ba");
       }
       assertThat(tab.apply("asset get --name b"))
           .as("one name fills a page")

@@ -269,7 +269,7 @@ class AccessTest {
   private static List<String> cli(String... arguments) {
     StringWriter text = new StringWriter();
     int exitCode =
-        Main.commandLine()
+        Main.commandLineFor(arguments)
             .setOut(new PrintWriter(text))
             .setErr(new PrintWriter(text))
             .execute(arguments);

@@ -111,6 +111,7 @@ class ConfinedHostTest {
   private final TestAuthority authority = new TestAuthority("one");
   private final byte[] memory = SetFixture.bytes(1, 8 * SnapshotFixture.PAGE);
   private final List<AutoCloseable> running = new ArrayList<>();
+  private final List<MethodDescriptor<Message, Message>> methods = methods();
   private Path directory;
   private TestNode node;
   private NodeConfig config;
@@ -182,7 +183,7 @@ class ConfinedHostTest {
 
     // Reads come first, because they would show what the intruder has written itself.
     for (var some :
-        methods().stream().collect(Collectors.partitioningBy(ConfinedHostTest::changes)).values()) {
+        methods.stream().collect(Collectors.partitioningBy(ConfinedHostTest::changes)).values()) {
       some.parallelStream()
           .forEach(
               method -> {
@@ -241,7 +242,7 @@ class ConfinedHostTest {
     boolean schedules = roles.contains("scheduler");
     List<String> hidden = List.of(new String(memory, 0, 24, ISO_8859_1));
 
-    methods().parallelStream()
+    methods.parallelStream()
         .filter(method -> !(schedules && changes(method)))
         .forEach(method -> attack(way, method, hidden));
 
@@ -423,8 +424,8 @@ class ConfinedHostTest {
       String answer = call(way, method, request);
       assertThat(
               hidden.stream()
-                  .filter(secret -> !request.toString().contains(secret))
-                  .filter(answer::contains))
+                  .filter(answer::contains)
+                  .filter(secret -> !request.toString().contains(secret)))
           .as("%s of %s: %s", method.getFullMethodName(), request, answer)
           .isEmpty();
       answers.add(answer);

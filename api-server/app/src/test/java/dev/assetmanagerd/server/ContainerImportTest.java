@@ -1,12 +1,13 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,7 +26,7 @@ class ContainerImportTest extends ImportFixture {
 
   @BeforeAll
   void makeTwoImages() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     shell(
         IMAGE
             + """
@@ -231,9 +232,7 @@ class ContainerImportTest extends ImportFixture {
 
   @Test
   void arm64ImageIsImportedByFollowingTheErrors() throws Exception {
-    assumeThat(System.getProperty("os.arch"))
-        .as("does not apply on other machines")
-        .isEqualTo("amd64");
+    assumeTrue(System.getProperty("os.arch").equals("amd64"), "does not apply on other machines");
     // As Docker on a Mac saves it, with an entry for amd64 that has no blobs. This busybox only
     // claims to be for arm64.
     shell(

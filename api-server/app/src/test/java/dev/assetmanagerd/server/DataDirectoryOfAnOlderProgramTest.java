@@ -11,7 +11,6 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.cli.CliCommands;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.registry.FormatLevels;
@@ -22,8 +21,6 @@ import dev.assetmanagerd.rootfs.TestShell;
 import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,8 +45,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import picocli.CommandLine;
-import picocli.CommandLine.Model.CommandSpec;
 
 /** A node continues with the data of an older program, whatever its format level. */
 @Tag("slow")
@@ -310,9 +305,7 @@ class DataDirectoryOfAnOlderProgramTest {
   void backupAndRecoveryRecordsAreReadable(int level) throws Exception {
     unpack(level);
     unpackHost(level);
-    assertThat(
-            Main.commandLine()
-                .execute("backup", "verify", directory.resolve("backup.tar.gz").toString()))
+    assertThat(ProgramRun.of("backup", "verify", directory.resolve("backup.tar.gz")).exitCode())
         .isZero();
     DurableFiles.deleteRecursively(directory.resolve("data"));
     DurableFiles.deleteRecursively(directory.resolve("agent"));
@@ -372,16 +365,8 @@ class DataDirectoryOfAnOlderProgramTest {
 
   /** Returns the output and the errors of a command. */
   private String command(String line) {
-    StringWriter output = new StringWriter();
-    PrintWriter writer = new PrintWriter(output);
-    CommandLine root = new CommandLine(CommandSpec.create().name("assetmanagerd"));
-    CliCommands.addTo(root);
-    int unused =
-        CliCommands.configure(root)
-            .setOut(writer)
-            .setErr(writer)
-            .execute((line + " --endpoint 127.0.0.1:" + node.port).split(" ", -1));
-    return output.toString().strip();
+    Object[] words = (line + " --endpoint 127.0.0.1:" + node.port).split(" ", -1);
+    return ProgramRun.of(words).text().strip();
   }
 
   @Test

@@ -249,7 +249,11 @@ class DefaultInstallationTest {
   private String runOnHostOf(TestNode node, String command, int exitCode) throws Exception {
     List<String> words =
         new ArrayList<>(
-            TestJvm.command("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+            TestJvm.command(
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty("java.class.path"),
+                Main.class.getName()));
     words.addAll(List.of(command.split(" ", -1)));
     ProcessBuilder builder = new ProcessBuilder(words).redirectErrorStream(true);
     builder.environment().putAll(environment(node));

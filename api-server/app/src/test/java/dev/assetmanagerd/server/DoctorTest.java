@@ -96,7 +96,7 @@ class DoctorTest {
 
   private static Report run(String... arguments) {
     StringWriter printed = new StringWriter();
-    CommandLine program = Main.commandLine();
+    CommandLine program = Main.commandLineFor("doctor");
     program.setOut(new PrintWriter(printed)).setErr(new PrintWriter(printed));
     int exitCode =
         program.execute(

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.server;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.primitives.Chars;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.rootfs.TestShell;
@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class ErasureTest extends VmFixture {
   private static final int PAGES = 8;
+  private static final int SECRET_BYTES = 24;
 
   /** The start of each page. zstd cannot shorten these, so packs have them too. */
   private final List<byte[]> secrets = new ArrayList<>();
@@ -55,7 +56,7 @@ class ErasureTest extends VmFixture {
       byte[] bytes = bytes(++seed, PAGES * PAGE);
       Files.write(vm(agent, directory + "/" + file), bytes);
       for (int page = 0; page < PAGES; page++) {
-        secrets.add(Arrays.copyOfRange(bytes, page * PAGE, page * PAGE + 24));
+        secrets.add(Arrays.copyOfRange(bytes, page * PAGE, page * PAGE + SECRET_BYTES));
       }
     }
   }
@@ -75,8 +76,19 @@ class ErasureTest extends VmFixture {
 
   private boolean hasSecret(Path file) {
     try {
-      String content = Files.readString(file, ISO_8859_1);
-      return secrets.stream().anyMatch(secret -> content.contains(new String(secret, ISO_8859_1)));
+      // One pass for all secrets, because the files have many megabytes.
+      boolean[] beginnings = new boolean[1 << 16];
+      secrets.forEach(secret -> beginnings[Chars.fromByteArray(secret)] = true);
+      byte[] content = Files.readAllBytes(file);
+      for (int at = 0; at + SECRET_BYTES <= content.length; at++) {
+        if (beginnings[Chars.fromBytes(content[at], content[at + 1])]) {
+          byte[] found = Arrays.copyOfRange(content, at, at + SECRET_BYTES);
+          if (secrets.stream().anyMatch(secret -> Arrays.equals(secret, found))) {
+            return true;
+          }
+        }
+      }
+      return false;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

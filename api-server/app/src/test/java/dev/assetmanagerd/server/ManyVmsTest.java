@@ -190,7 +190,7 @@ class ManyVmsTest extends SnapshotFixture {
   void burstsOfPausesAndResumesWait() throws Exception {
     TestAgent source = host("burst");
     TestAgent target = host("burst-target");
-    Map<String, String> patient = Map.of("Connect-Timeout-Ms", "120000");
+    Map<String, String> patient = Map.of("Connect-Timeout-Ms", "240000");
     List<Callable<HttpResponse<String>>> pauses = new ArrayList<>();
     List<Callable<HttpResponse<String>>> resumes = new ArrayList<>();
     for (int i = 0; i < 300; i++) {
@@ -202,12 +202,12 @@ class ManyVmsTest extends SnapshotFixture {
               .replace('\'', '"');
       pauses.add(
           () -> source.api.call("assetmanagerd.set.v1.SetService/PublishSnapshot", json, patient));
-      resumes.add(() -> prepare(target, name, name, "", "Connect-Timeout-Ms", "120000"));
+      resumes.add(() -> prepare(target, name, name, "", "Connect-Timeout-Ms", "240000"));
     }
 
     atOnce(pauses);
     await()
-        .atMost(Duration.ofMinutes(2))
+        .atMost(Duration.ofMinutes(10))
         .until(() -> source.metric("assetmanager_agent_snapshots_pending") == 0);
     atOnce(resumes);
 

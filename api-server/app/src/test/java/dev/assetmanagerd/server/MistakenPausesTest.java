@@ -2,7 +2,6 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.base.DurableFiles;
@@ -14,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -146,7 +146,7 @@ class MistakenPausesTest extends SnapshotFixture {
 
   @Test
   void vmOfPlainAssetsIsWarnedOfTheVolumeThatItLeavesOut() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     upload("plain", 100);
     TestAgent agent = agent("plain");
     start(agent, "plain", ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]");

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.config.ProcessEnvironment;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.s3server.TestJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -69,14 +70,13 @@ final class NativeLibrariesTest {
     Path log = home.resolve("log");
     ProcessBuilder builder =
         new ProcessBuilder(
-                System.getProperty("java.home") + "/bin/java",
-                "-XX:TieredStopAtLevel=1",
-                "-XX:+UseSerialGC",
-                "-Djava.io.tmpdir=" + tmp,
-                "-cp",
-                System.getProperty("java.class.path"),
-                Main.class.getName(),
-                command)
+                TestJvm.command(
+                    "-XX:TieredStopAtLevel=1",
+                    "-Djava.io.tmpdir=" + tmp,
+                    "-cp",
+                    System.getProperty("java.class.path"),
+                    Main.class.getName(),
+                    command))
             .redirectErrorStream(true)
             .redirectOutput(log.toFile());
     builder.environment().putAll(environment);

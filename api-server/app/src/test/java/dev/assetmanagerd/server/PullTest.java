@@ -4,7 +4,7 @@ import static dev.assetmanagerd.server.TestWeb.answer;
 import static dev.assetmanagerd.server.TestWeb.sha256;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpHandler;
 import dev.assetmanagerd.rootfs.Ext4Writer;
@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.commons.compress.compressors.CompressorStreamFactory;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -138,7 +139,7 @@ class PullTest extends PullFixture {
 
   @Test
   void imageComesByItsPlatformWithATokenThatTheServerOfBlobsNeverSees() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     byte[] layer = new TestLayer().files("app").bytes();
     byte[] arm = web.image("private", "arm64", layer);
     String entry = "{%s, \"platform\": {\"os\": \"linux\", \"architecture\": \"%s\"}}";
@@ -212,7 +213,7 @@ class PullTest extends PullFixture {
 
   @Test
   void queryBuildsAMissingImageFromTheMirrorAndTheRegistryStandsInForAMirror() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     byte[] manifest =
         web.image("hub/library/nginx", "amd64", new TestLayer().files("sbin/init").bytes());
     other.image("app", "amd64", new TestLayer().files("a").bytes());
@@ -229,7 +230,7 @@ class PullTest extends PullFixture {
 
   @Test
   void badImagesGetAClearError() throws IOException {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     byte[] layer = new TestLayer().files("a").bytes();
     web.image("lying", "amd64", layer);
     web.file("/v2/lying/blobs/sha256:" + sha256(layer), new TestLayer().files("b").bytes());
@@ -345,7 +346,7 @@ class PullTest extends PullFixture {
 
   @Test
   void proxyCarriesPullsUnderTheRulesForHosts() throws Exception {
-    assumeThat(Path.of("/usr/bin/tinyproxy")).exists();
+    assumeTrue(Path.of("/usr/bin/tinyproxy").toFile().exists(), "needs tinyproxy");
     int port = new TestNode(directory.resolve("proxy")).port;
     Path log = directory.resolve("proxy.log");
     Path config =

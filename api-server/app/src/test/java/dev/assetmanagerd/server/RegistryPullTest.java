@@ -4,7 +4,6 @@ import static dev.assetmanagerd.server.TestWeb.answer;
 import static dev.assetmanagerd.server.TestWeb.sha256;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpHandler;
@@ -19,6 +18,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,7 +32,7 @@ class RegistryPullTest extends PullFixture {
 
   @BeforeEach
   void logOut() throws IOException {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     logIn("{\"auths\": {}}");
     web.file("/v2/", new byte[0]);
     web.requests.clear();

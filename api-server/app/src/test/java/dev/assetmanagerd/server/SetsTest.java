@@ -2,7 +2,7 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.client.Endpoint;
@@ -317,7 +317,7 @@ class SetsTest extends SetFixture {
 
   @Test
   void emptyDiskThatAPowerCutHasTornIsMadeAgainUnlessItsVmHasWritten() throws Exception {
-    assumeThat(Ext4Writer.canWriteEmpty()).isTrue();
+    assumeTrue(Ext4Writer.canWriteEmpty(), "needs e2fsprogs");
     ok(create("torn", "{'name': 'disk', 'empty': true, 'sizeBytes': 16777216}"));
     TestAgent agent = agent("torn");
     Path disk = vm(agent, "vm/disk");

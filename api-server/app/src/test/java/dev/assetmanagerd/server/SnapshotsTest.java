@@ -2,7 +2,7 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.base.DurableFiles;
@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -59,7 +60,8 @@ class SnapshotsTest extends SnapshotFixture {
 
   @Test
   void holeOfADiffKeepsTheParentsPageAndWrittenZerosAreZeros() throws Exception {
-    assumeThat(Files.getFileStore(directory).type()).isIn("ext4", "xfs", "btrfs");
+    assumeTrue(
+        Files.getFileStore(directory).type().matches("ext4|xfs|btrfs"), "needs ext4, XFS or Btrfs");
     TestAgent agent = agent("diff", ROOMY);
     byte[] expected = bytes(2, 5 * MIB);
     var unused = memory(agent, expected);
@@ -117,7 +119,7 @@ class SnapshotsTest extends SnapshotFixture {
 
   @Test
   void clonesOfDifferentUsersShareMemoryThatNoOtherUserCanRead() throws Exception {
-    assumeThat(System.getProperty("user.name")).isEqualTo("root");
+    assumeTrue(System.getProperty("user.name").equals("root"), "needs root");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     TestAgent source = agent("secret");
     TestAgent target = agent("clones");
@@ -164,7 +166,7 @@ class SnapshotsTest extends SnapshotFixture {
   @Test
   @Tag("root")
   void memoryStaysSharedWithAUserForEachVmAndRightsEndWithTheVm() throws Exception {
-    assumeThat(System.getProperty("user.name")).isEqualTo("root");
+    assumeTrue(System.getProperty("user.name").equals("root"), "needs root");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     TestAgent agent = agent("users");
     memory(agent, bytes(20, 100));
@@ -186,7 +188,7 @@ class SnapshotsTest extends SnapshotFixture {
 
   @Test
   void emptyDisksOfAllSizesHaveAJournalThatTakesNoSpace() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     TestAgent agent = agent("journal");
     for (long size : new long[] {16 * MIB, 10L << 30, 1L << 40}) {
       ok(create("empty-" + size, "{'name': 'disk', 'empty': true, 'sizeBytes': " + size + "}"));

@@ -168,7 +168,7 @@ class SpiffeNodeTest {
     try (NodeServer running = NodeServer.start(config(Map.of()))) {
       assertThat(running.terminated()).isNotDone();
       StringWriter text = new StringWriter();
-      CommandLine program = Main.commandLine();
+      CommandLine program = Main.commandLineFor("asset", "list");
       program.setOut(new PrintWriter(text)).setErr(new PrintWriter(text));
       int exitCode =
           program.execute(

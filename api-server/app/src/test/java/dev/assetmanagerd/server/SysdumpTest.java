@@ -95,7 +95,7 @@ class SysdumpTest {
   }
 
   private int sysdump(TestNode node, Path archive) {
-    CommandLine program = Main.commandLine();
+    CommandLine program = Main.commandLineFor("cluster", "sysdump");
     program.setOut(new PrintWriter(printed)).setErr(new PrintWriter(printed));
     return program.execute(
         "cluster", "sysdump", "-f", archive.toString(), "--endpoint", "127.0.0.1:" + node.port);

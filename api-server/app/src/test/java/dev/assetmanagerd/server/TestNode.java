@@ -126,7 +126,7 @@ public final class TestNode {
     HttpRequest.Builder request =
         HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/" + method))
             .version(HttpClient.Version.HTTP_1_1)
-            .timeout(Duration.ofSeconds(60))
+            .timeout(Duration.ofMinutes(5)) // longer than the deadline of any call
             .header("content-type", "application/json")
             .POST(HttpRequest.BodyPublishers.ofString(json));
     headers.forEach(request::header);

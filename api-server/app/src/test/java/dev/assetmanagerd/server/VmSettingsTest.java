@@ -1,7 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
@@ -54,7 +54,9 @@ class VmSettingsTest extends SnapshotFixture {
   @BeforeAll
   void pullImages() throws Exception {
     try (web) {
-      assumeThat(BusyboxFinder.isInstalled() && Ext4Writer.problem().isEmpty()).isTrue();
+      assumeTrue(
+          BusyboxFinder.isInstalled() && Ext4Writer.problem().isEmpty(),
+          "needs BusyBox and e2fsprogs");
       web.image("app", System.getProperty("os.arch"), new TestLayer().files("sbin/init").bytes());
       node.run("asset", "pull", "oci://" + web.host() + "/app", "--init", "--id=app");
       node.run("asset", "pull", "oci://" + web.host() + "/app", "--id=bare");

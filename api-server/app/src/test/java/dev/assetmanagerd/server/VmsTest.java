@@ -2,7 +2,6 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.gson.JsonObject;
 import dev.assetmanagerd.base.DurableFiles;
@@ -11,6 +10,7 @@ import java.nio.file.Files;
 import java.time.Clock;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -105,7 +105,7 @@ class VmsTest extends VmFixture {
 
   @Test
   void repeatedPrepareKeepsTheMonitorAndListsTheAddedDisks() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     TestAgent agent = agent("twice");
     createVm(agent, "twice", ", 'monitor': 'firecracker 1'");
     String volume = ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]";
@@ -141,7 +141,7 @@ class VmsTest extends VmFixture {
 
   @Test
   void newImageKeepsTheVolumes() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     TestAgent agent = agent("image");
     createVm(agent, "image", "");
     String volume = ", 'disks': [{'name': 'data', 'emptyBytes': " + 16 * MIB + "}]";

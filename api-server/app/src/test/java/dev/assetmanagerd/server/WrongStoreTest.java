@@ -155,7 +155,7 @@ class WrongStoreTest extends DrillFixture {
             environment(store).entrySet().stream().map(Object::toString).toList());
     StringWriter out = new StringWriter();
     assertThat(
-            Main.commandLine()
+            Main.commandLineFor("doctor")
                 .setOut(new PrintWriter(out))
                 .execute("doctor", "-o", "json", "--env-file=" + file))
         .isEqualTo(5);

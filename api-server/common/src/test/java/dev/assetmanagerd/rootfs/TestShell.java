@@ -2,7 +2,7 @@ package dev.assetmanagerd.rootfs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ public final class TestShell {
             .redirectErrorStream(true)
             .start();
     String output = new String(process.getInputStream().readAllBytes(), UTF_8);
-    assumeThat(process.waitFor()).as(output).isNotEqualTo(127);
+    assumeTrue(process.waitFor() != 127, output);
     assertThat(process.exitValue()).as("%s%n%s", script, output).isZero();
     return output;
   }

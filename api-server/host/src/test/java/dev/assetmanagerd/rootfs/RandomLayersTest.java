@@ -1,7 +1,7 @@
 package dev.assetmanagerd.rootfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.collect.Iterables;
 import com.google.common.io.MoreFiles;
@@ -45,7 +45,7 @@ class RandomLayersTest {
 
   @Test
   void treeIsThatOfUmociAndBothRefuseTheSame() throws Exception {
-    assumeThat(System.getProperty("user.name")).isEqualTo("root");
+    assumeTrue(System.getProperty("user.name").equals("root"), "needs root");
     for (int seed = FIRST_SEED; seed < FIRST_SEED + COUNT; seed++) {
       Random random = new Random(seed);
       List<List<Item>> stack = new ArrayList<>();

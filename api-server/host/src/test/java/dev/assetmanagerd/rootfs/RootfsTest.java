@@ -3,7 +3,6 @@ package dev.assetmanagerd.rootfs;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.assetmanagerd.archive.BadImageException;
 import java.io.ByteArrayInputStream;
@@ -16,6 +15,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -160,7 +160,7 @@ class RootfsTest {
 
   @Test
   void oddNamesAndManyLinksGiveACleanFileSystemAndTheSameBytesEachTime() throws Exception {
-    assumeThat(Ext4Writer.problem()).isEmpty();
+    Ext4Writer.problem().ifPresent(Assumptions::abort);
     List<String> names =
         List.of("<2>", "-f", "a \"b\" c", "!x", "#y", "caf\u00e9", "\\", " ", "n".repeat(255));
     Path[] images = new Path[2];

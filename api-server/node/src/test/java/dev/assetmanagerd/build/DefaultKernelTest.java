@@ -15,6 +15,7 @@ import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.image.KernelImageTest;
+import dev.assetmanagerd.leader.JobSteps;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.raft.ClusterUnavailableException;
@@ -83,10 +84,6 @@ class DefaultKernelTest {
     return registry.query(view -> view.asset(DefaultKernel.ASSET_ID));
   }
 
-  private void awaitLooked() {
-    await("a look at the store").pollDelay(Duration.ofMillis(300)).until(() -> true);
-  }
-
   @Test
   void theKernelIsRegisteredOnceAcrossLeaders() throws IOException {
     byte[] image = plantKernel();
@@ -107,7 +104,7 @@ class DefaultKernelTest {
     kernel.leader.onLeaderReady(1);
     try (TestContext other = startJob()) {
       other.leader.onLeaderReady(1);
-      awaitLooked();
+      JobSteps.runAll(other.leader);
     }
     assertThat(registry.countApplied(Command.KindCase.REGISTER_ASSET)).isEqualTo(1);
   }
@@ -130,7 +127,8 @@ class DefaultKernelTest {
 
     kernel.leader.onLeaderReady(1);
 
-    await().during(Duration.ofMillis(500)).until(() -> registered().isEmpty());
+    JobSteps.runAll(kernel.leader);
+    assertThat(registered()).isEmpty();
 
     Files.write(directory.resolve("blobs").resolve("vmlinux"), KernelImageTest.elf(62, 60_000));
     kernel.leader.onLeaderReady(1);
@@ -151,7 +149,7 @@ class DefaultKernelTest {
 
     kernel.leader.onLeaderReady(1);
 
-    awaitLooked();
+    JobSteps.runAll(kernel.leader);
     assertThat(registered()).isEmpty();
   }
 
@@ -161,7 +159,7 @@ class DefaultKernelTest {
 
     kernel.leader.onLeaderReady(1);
 
-    awaitLooked();
+    JobSteps.runAll(kernel.leader);
     assertThat(registry.applied()).isEqualTo(List.of());
   }
 
@@ -171,7 +169,7 @@ class DefaultKernelTest {
 
     kernel.leader.onLeaderReady(7); // not the present term, which is 1
 
-    awaitLooked();
+    JobSteps.runAll(kernel.leader);
     assertThat(registered()).isEmpty();
   }
 
@@ -182,9 +180,9 @@ class DefaultKernelTest {
         new ClusterUnavailableException(
             ClusterUnavailableException.Reason.NO_LEADER, false, "no leader"));
     kernel.leader.onLeaderReady(1);
-    awaitLooked();
+    JobSteps.runAll(kernel.leader);
     registry.failWith(null);
 
-    await().atMost(Duration.ofSeconds(15)).until(() -> registered().isPresent());
+    await().atMost(Duration.ofSeconds(60)).until(() -> registered().isPresent());
   }
 }

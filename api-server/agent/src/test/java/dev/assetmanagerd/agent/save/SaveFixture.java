@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
@@ -95,7 +95,8 @@ abstract class SaveFixture {
 
   @BeforeEach
   void startAgent() throws IOException {
-    assumeThat(Files.getFileStore(home).type()).isIn("ext4", "xfs", "btrfs");
+    assumeTrue(
+        Files.getFileStore(home).type().matches("ext4|xfs|btrfs"), "needs ext4, XFS or Btrfs");
     vm = Files.createDirectories(home.resolve("jails/vm"));
     placement = new FilePlacer(List.of(home.resolve("jails")), Clock.systemUTC());
     cache = JournalFixture.openCache(home);
