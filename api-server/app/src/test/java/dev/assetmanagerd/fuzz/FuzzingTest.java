@@ -34,7 +34,8 @@ class FuzzingTest {
 
   /** See {@link Launcher}. These are the JDK's modules that Jazzer and the targets need. */
   private static final String MODULES =
-      "java.instrument,java.management,java.naming,java.scripting,java.sql,jdk.attach,jdk.unsupported,jdk.zipfs";
+      "java.instrument,java.management,java.naming,java.net.http,java.scripting,java.sql,"
+          + "jdk.attach,jdk.management,jdk.net,jdk.unsupported,jdk.zipfs";
 
   private static final int SECONDS = Integer.getInteger("fuzz.seconds", 3);
   private static final boolean SHORT = SECONDS < 30;
