@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # run sets seed, short and work, and tools.sh sets tools
+# shellcheck shell=bash disable=SC2154 # run sets chosen, seed, short and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
 last_release=9e79e660
@@ -68,13 +68,23 @@ stage_lint() {
   cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
 }
 
-# A slow test that also has the name of another stage as a tag runs only in that stage.
-stage_slow() {
+is_chosen() { [[ " $chosen " == *" $1 "* ]]; }
+
+use_tools_of_slow_tests() {
   use_s3 minio
   use_guests
-  use_packaged_release $last_release
+  ! is_chosen clients || use_postgres
   use_newer_jdk
-  mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$(printf '%s | ' "${short[@]}")faults"
+}
+
+# Includes the tests that are tagged with a chosen short stage, because they share clusters and JVMs with the others.
+stage_slow() {
+  local name excluded=faults
+  for name in "${short[@]}"; do is_chosen "$name" || excluded+=" | $name"; done
+  use_packaged_release $last_release
+  use_tools_of_slow_tests
+  ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
+  rm -rf "$work/s3mock" # stops the server that the JVMs have shared
   touch "$work/built"
 }
 
@@ -98,51 +108,30 @@ stage_faults() {
 }
 
 stage_conformance() {
-  build
+  is_chosen quick || build
   use_newer_jdk
   cluster-tests/conformance/run.sh
 }
 
-cluster_tests() { # TAG
-  use_s3 minio
-  use_guests
-  use_newer_jdk
+tagged_tests() { # TAGS
+  ! is_chosen slow || return 0
+  use_tools_of_slow_tests
   # Without the pattern, every other module would start JVMs only to look for the tag.
-  tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test,DevCommandTest'
+  tests_of cluster-tests -Dgroups="$1" -Dtest='**/clustertests/**/*Test,DevCommandTest,FuzzingTest'
 }
 
-stage_crashes() { cluster_tests crashes; }
+stage_failures() { tagged_tests failures; }
 
-stage_outages() { cluster_tests outages; }
-
-stage_repairs() { cluster_tests repairs; }
-
-stage_assets() { cluster_tests assets; }
-
-stage_operations() { cluster_tests operations; }
-
-stage_recovery() { cluster_tests recovery; }
-
-stage_fuzz() { tests_of api-server/app -Dgroups='fuzz | histories' -Dhistories.count=1000; }
-
-stage_s3() {
+stage_operations() {
+  tagged_tests operations
   use_s3 garage versitygw seaweedfs rclone
-  tests_of api-server/app -Dtest='Real*Server*Test,RepairInObjectStoreTest'
+  tests_of api-server/app -Dhistories.count=1000 -Dtest='Real*Server*Test,RepairInObjectStoreTest,RandomHistoriesTest,ReplicasAgreeTest'
 }
 
 stage_clients() {
   build
   cluster-tests/clients/run-against-dev.sh
-  cluster_tests clients
-}
-
-stage_images() {
-  once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
-  ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar cluster_tests images
-}
-
-stage_console() {
-  cluster_tests console
+  tagged_tests 'clients | guests'
   deploy/site/build --check
 }
 

@@ -48,6 +48,11 @@ use_guests() {
   export ASSETMANAGERD_TEST_KERNEL ASSETMANAGERD_TEST_DEBIAN=$tools/debian
 }
 
+use_postgres() {
+  once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
+  export ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar
+}
+
 fetch_jacoco() {
   local artifact version=0.8.16
   for artifact in agent:$version:jar:runtime cli:$version:jar:nodeps; do

@@ -50,7 +50,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * return correct data or an error in time.
  */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(180)
 final class BrokenObjectStoreTest {
   private static final int SIZE = 300_000;

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Calls to a node that wait for builderd to finish a build. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(240)
 final class BuildTest {
   private static final Duration PATIENCE = Duration.ofSeconds(90);

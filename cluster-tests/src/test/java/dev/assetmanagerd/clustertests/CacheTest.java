@@ -53,7 +53,7 @@ import org.junit.jupiter.api.io.TempDir;
  * limit.
  */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(180)
 final class CacheTest {
   private static final int MIB = 1 << 20;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** When the leader dies, each waiting call ends with a typed result. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(180)
 final class CallsInFlightTest {
   private static final int CALLERS = 12;

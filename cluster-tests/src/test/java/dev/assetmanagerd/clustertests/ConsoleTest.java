@@ -71,7 +71,7 @@ import org.openqa.selenium.chromium.ChromiumNetworkConditions;
 /** The console in a real browser, on three nodes. */
 @Tag("slow")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Tag("console")
+@Tag("clients")
 class ConsoleTest {
   @RegisterExtension static final Clusters CLUSTERS = new Clusters();
 

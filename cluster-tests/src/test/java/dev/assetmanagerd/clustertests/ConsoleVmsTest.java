@@ -40,7 +40,7 @@ import org.openqa.selenium.Keys;
 
 /** The console on a node with more VMs than fit on a page. */
 @Tag("slow")
-@Tag("console")
+@Tag("clients")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ConsoleVmsTest {
   @RegisterExtension static final Clusters CLUSTERS = new Clusters();

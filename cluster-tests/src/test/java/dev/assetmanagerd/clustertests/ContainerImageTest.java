@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The scripts know the addresses as {@code $registry}, {@code $node} and {@code $agent}.
  */
 @Tag("slow")
+@Tag("guests") // selects all its tests, because the later ones use the VMs of the first
 @Timeout(420)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -228,7 +229,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("images")
+  @Tag("clients")
   void imageFromScratchSeesExactlyItsUserAndItsTexts() throws Exception {
     JsonObject found =
         probe(
@@ -252,7 +253,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(3)
-  @Tag("images")
+  @Tag("clients")
   void programOnAReadOnlyDiskGetsItsGroupsTheKernelsParametersAndItsStopSignal() throws Exception {
     JsonObject found =
         probe(
@@ -271,7 +272,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(4)
-  @Tag("images")
+  @Tag("clients")
   void queryBuildsARootFileSystemThatBootsAndEachVmHasItsOwn() throws Exception {
     run(
         """
@@ -295,7 +296,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(5)
-  @Tag("images")
+  @Tag("clients")
   void pullWhoseLeaderIsKilledEndsInOneAssetWithTheTreeOfUmoci() throws Exception {
     run("$project/cluster-tests/pull/make-images . $registry large");
     try (ChildProcess pull =
@@ -354,7 +355,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(2)
-  @Tag("images")
+  @Tag("clients")
   void commandsOfThePageOnSettingsPrintWhatItShows() throws Exception {
     Guide.Step step = Guide.of("docs/operations/vm-settings.md").steps().get(0);
 
@@ -373,7 +374,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(6)
-  @Tag("images")
+  @Tag("clients")
   void twoVmsOfOneSharedImageHaveTheirOwnSettingsAndOneResumes() throws Exception {
     StringBuilder text = new StringBuilder();
     IntStream.range(1, 0x500).forEach(text::appendCodePoint);
@@ -421,7 +422,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(7)
-  @Tag("images")
+  @Tag("clients")
   @Timeout(900)
   void postgresHasExactlyItsRowsAfterAMoveARestoreAForkAKillAndAnUpdate() throws Exception {
     assumeThat(System.getenv("ASSETMANAGERD_TEST_POSTGRES")).isNotNull();
@@ -451,7 +452,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("images")
+  @Tag("clients")
   void firecrackerTourMovesAVmAndResumesTwoForks() throws Exception {
     assertThat(
             withFirecracker(
@@ -463,7 +464,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(8)
-  @Tag("images")
+  @Tag("clients")
   void pageOnFirecrackerPrintsWhatItShowsAndAUsedJailIsRejected() throws Exception {
     Guide page = Guide.of("docs/operations/firecracker.md");
     String secondStart = "! bash docs/examples/firecracker-vm resume $there\n";
@@ -580,7 +581,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(11)
-  @Tag("images")
+  @Tag("clients")
   void kernelWithoutOverlayfsIsNamedOnTheConsole() throws Exception {
     assertThat(
             run(
@@ -596,7 +597,7 @@ final class ContainerImageTest {
 
   @Test
   @Order(12)
-  @Tag("images")
+  @Tag("clients")
   void kernelScriptTakesTheFourPackagesOfNewerDebian() throws Exception {
     String output =
         run(

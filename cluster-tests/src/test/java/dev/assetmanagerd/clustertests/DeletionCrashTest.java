@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * step.
  */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(180)
 final class DeletionCrashTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);

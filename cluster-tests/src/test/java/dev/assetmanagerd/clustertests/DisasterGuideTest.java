@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Follows the guides to disaster recovery and to moving the store, on a node without systemd. */
 @Tag("slow")
-@Tag("recovery")
+@Tag("failures")
 @Timeout(900)
 final class DisasterGuideTest {
   /** Stands in for systemd, and creates a VM that is newer than the last backup. */

@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Disk images keep their holes wherever a node puts them, and a crash leaves no half copy. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(180)
 final class DiskImagesTest {
   private static final int MIB = 1 << 20;

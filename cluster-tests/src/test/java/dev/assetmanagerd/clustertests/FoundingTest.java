@@ -16,7 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * after a disk was lost.
  */
 @Tag("slow")
-@Tag("repairs")
+@Tag("failures")
 @Timeout(400)
 final class FoundingTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);

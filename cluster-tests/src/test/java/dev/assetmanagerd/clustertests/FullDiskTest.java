@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * without a restart when there is space. Mounting small file systems needs root.
  */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(60)
 final class FullDiskTest {
   private static final int MIB = 1 << 20;

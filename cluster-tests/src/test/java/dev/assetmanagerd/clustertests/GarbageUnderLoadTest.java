@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * makes the test longer.
  */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(900)
 final class GarbageUnderLoadTest {
   private static final int CLIENTS = 64;

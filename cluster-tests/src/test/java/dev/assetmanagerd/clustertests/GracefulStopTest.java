@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * The leader gets SIGTERM under load. It transfers leadership first, and calls in flight finish.
  */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(400)
 final class GracefulStopTest {
   private static final int LOOPS = 8;

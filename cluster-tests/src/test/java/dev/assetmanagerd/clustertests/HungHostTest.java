@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A host that hangs delays only the channels that wait for it. */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(240)
 final class HungHostTest {
   /** One after the other, their requests to the hung host would take longer than the test waits. */

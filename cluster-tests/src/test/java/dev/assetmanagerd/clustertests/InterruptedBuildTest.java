@@ -30,7 +30,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * it only once.
  */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(900)
 final class InterruptedBuildTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);

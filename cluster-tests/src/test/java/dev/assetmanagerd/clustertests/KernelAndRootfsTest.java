@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * one from /boot, or random bytes. The test creates the image and its files.
  */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(240)
 final class KernelAndRootfsTest {
   private static final String IMAGE_SIZE = "200M";

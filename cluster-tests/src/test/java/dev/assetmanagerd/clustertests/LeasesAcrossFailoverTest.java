@@ -36,7 +36,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Idempotency keys and sessions work while leaders are killed. */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(300)
 final class LeasesAcrossFailoverTest {
   private static final Metadata.Key<String> KEY = header("idempotency-key");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Hosts that lose power. Unlike after the death of a process, nobody closes their connections. */
 @Tag("slow")
-@Tag("repairs")
+@Tag("failures")
 @Timeout(600)
 final class LostHostTest {
   private static final int LOOPS = 8;

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The main job on three real nodes and an agent. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(300)
 final class MainJobTest {
   private static final Duration COLLECTED_MAX = Duration.ofSeconds(60);

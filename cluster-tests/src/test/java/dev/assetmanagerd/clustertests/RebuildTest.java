@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * disk.
  */
 @Tag("slow")
-@Tag("repairs")
+@Tag("failures")
 @Timeout(400)
 final class RebuildTest {
   private static final Duration BACK_MAX = Duration.ofMinutes(1);

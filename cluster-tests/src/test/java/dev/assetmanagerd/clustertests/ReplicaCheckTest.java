@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The replica check finds a replica that differs from the others, and stops it from answering. */
 @Tag("slow")
-@Tag("repairs")
+@Tag("failures")
 @Timeout(400)
 final class ReplicaCheckTest {
   private static final int LOOPS = 2;

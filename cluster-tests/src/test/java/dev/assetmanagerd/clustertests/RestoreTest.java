@@ -33,7 +33,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A majority is lost, and the cluster is restored from its newest backup. */
 @Tag("slow")
-@Tag("recovery")
+@Tag("failures")
 @Timeout(400)
 final class RestoreTest {
   private static final int ASSETS = 20;

@@ -54,7 +54,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * lost.
  */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(120)
 final class ResumedUploadTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);

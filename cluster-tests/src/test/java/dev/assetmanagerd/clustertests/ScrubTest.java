@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes regularly read stored files and repair corrupt ones. */
 @Tag("slow")
-@Tag("repairs")
+@Tag("failures")
 @Timeout(90)
 final class ScrubTest {
   @RegisterExtension final Clusters clusters = new Clusters();

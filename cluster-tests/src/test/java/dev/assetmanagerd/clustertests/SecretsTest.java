@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
  * level.
  */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(240) // includes the start of the S3 server
 final class SecretsTest {
   private static final Duration CALL_MAX = Duration.ofSeconds(30);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Many clients request the same image at the same time, and the leader dies during the build. */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(400)
 final class SharedBuildTest {
   private static final int CALLS = 500;

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A node dies while it saves a snapshot, and again while it receives one after losing its disk. */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(400)
 final class SnapshotTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Moves a busy cluster from a directory to MinIO, or without it to the tests' own S3 server. */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(900)
 final class StoreMoveTest {
   private static final int SEEDED = 40;

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The leader dies during an upload, during preparing, and during a sweep of the store. */
 @Tag("slow")
-@Tag("crashes")
+@Tag("failures")
 @Timeout(180)
 final class UploadCrashTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(90);

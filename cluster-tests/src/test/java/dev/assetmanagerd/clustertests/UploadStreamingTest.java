@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Uploads pass through a node, which does not hold them in memory. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 @Timeout(180)
 final class UploadStreamingTest {
   private static final long MIB = 1L << 20;

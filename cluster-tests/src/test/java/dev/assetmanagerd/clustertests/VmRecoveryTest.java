@@ -75,7 +75,7 @@ final class VmRecoveryTest {
   }
 
   @Test
-  @Tag("recovery")
+  @Tag("failures")
   void savesSurviveAMistakenRehearsalAndALaggingReplica() throws Exception {
     Bucket bucket = Bucket.create();
     UnaryOperator<ClusterOptions> onBucket =

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks the separate wall clocks that other tests rely on. */
 @Tag("slow")
-@Tag("assets")
+@Tag("operations")
 final class WallClockTest {
   /** Tolerates an occasional spurious wake-up. */
   private static final long SHORTEST_WAIT_MS = ClockProbe.WAIT_MS - 5;

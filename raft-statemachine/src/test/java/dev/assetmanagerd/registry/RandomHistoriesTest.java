@@ -35,7 +35,6 @@ import org.junit.jupiter.api.Timeout;
  *
  * <p>The test stops when its time is over, and prints the number of histories.
  */
-@Tag("histories")
 @Timeout(3600)
 class RandomHistoriesTest {
   private static final int COMMANDS = 200;

@@ -29,7 +29,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The same entries give the same registry, however they are grouped, copied and replayed. */
-@Tag("histories")
 @Timeout(120)
 class ReplicasAgreeTest {
   private static final int ENTRIES = 600;
@@ -57,7 +56,7 @@ class ReplicasAgreeTest {
 
   @TempDir private Path directory;
 
-  /** Two by default, and five when the fuzz stage asks for 1,000 histories. */
+  /** Two by default, and five when CI asks for 1,000 histories. */
   static LongStream seeds() {
     return LongStream.rangeClosed(1, Math.max(2, Integer.getInteger("histories.count", 0) / 200));
   }

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once found something, then with new ones.
  */
 @Tag("slow")
-@Tag("fuzz")
+@Tag("operations")
 class FuzzingTest {
   private static final Path WORK = Path.of("target", "fuzz").toAbsolutePath();
   private static final Path FOUND_BEFORE =

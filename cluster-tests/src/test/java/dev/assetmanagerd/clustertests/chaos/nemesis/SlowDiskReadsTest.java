@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * state as current.
  */
 @Tag("slow")
-@Tag("outages")
+@Tag("failures")
 @Timeout(240)
 final class SlowDiskReadsTest {
   private static final Metadata.Key<String> CONSISTENCY =
