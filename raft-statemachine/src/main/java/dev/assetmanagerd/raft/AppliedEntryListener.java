@@ -13,7 +13,8 @@ public interface AppliedEntryListener {
   void onApplied(LogEntry entry, long index, EntryTimes times);
 
   /**
-   * Progress of an entry on the node that proposed it, in {@link System#nanoTime()}.
+   * When an entry reached each step on the node that proposed it, as {@link System#nanoTime()}
+   * values.
    *
    * @param proposedNanos when it was passed to Raft
    * @param committedNanos when a majority was known to have it

@@ -62,8 +62,8 @@ final class AppliedIndex {
   }
 
   /**
-   * Completes when {@code wanted} is applied. A caller that stops waiting completes the future
-   * itself, which also removes it here.
+   * Returns a future that completes once the index {@code wanted} is applied. To stop waiting,
+   * cancel or fail the future, which also removes it from the queue.
    */
   CompletableFuture<Void> await(long wanted) {
     if (index >= wanted) {

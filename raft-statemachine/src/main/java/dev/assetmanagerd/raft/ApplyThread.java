@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The one thread that writes the registry. It takes all committed entries that are waiting, applies
- * them in one transaction together with the last position, then completes their futures in log
- * order: group commit.
+ * them in one transaction together with the log position of the last one, then completes their
+ * futures in log order: group commit.
  *
  * <p>Any failure ends the thread, because the replica could diverge: nothing further is applied,
  * and the failure is reported once. A rejection by a business rule is not a failure.
@@ -66,7 +66,7 @@ final class ApplyThread {
     /** Called on the applying thread when exactly the entries up to the position are applied. */
     void begin(String checkId, LogPosition position);
 
-    /** Called when the database is about to be closed; returns when nobody reads it any more. */
+    /** Cancels the running check and waits for it to stop, so that the database can be closed. */
     void cancel();
   }
 
@@ -102,7 +102,7 @@ final class ApplyThread {
     timings = reported;
   }
 
-  /** The position of the last committed transaction. */
+  /** The log position of the last entry whose transaction was committed. */
   LogPosition position() {
     return position;
   }
@@ -235,7 +235,7 @@ final class ApplyThread {
     }
   }
 
-  /** Waits for entries; false when it is time to stop. */
+  /** Waits for entries and moves them into {@code batch}. Returns false if the thread must stop. */
   private synchronized boolean take(List<CommittedEntry> batch) throws InterruptedException {
     while (state == State.RUNNING && queue.isEmpty()) {
       wait();

@@ -50,12 +50,12 @@ final class ClockSkew {
     this.wallMillis = wallMillis;
   }
 
-  /** Call this when another node's entry is committed. */
+  /** Records the leader's and this node's wall time when another node's entry is committed. */
   void committed(long index, long leaderMillis) {
     latest = new Seen(index, leaderMillis, wallMillis.getAsLong());
   }
 
-  /** Call this about twice a second, on one thread at a time. */
+  /** Updates the measured skew. Call this about twice a second, on one thread at a time. */
   void poll() {
     Seen seen = latest;
     if (leading.getAsBoolean()) {

@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * then advances only two seconds per entry, which is accurate enough for finding unused assets.
  */
 final class ClusterClock {
-  /** Shortest time between two ticks. */
+  /** How long the leader must be idle before it appends an empty entry (a tick). */
   static final long TICK_MILLIS = 1_000;
 
   /** Time between ticks when cluster time is needed only for finding unused assets. */

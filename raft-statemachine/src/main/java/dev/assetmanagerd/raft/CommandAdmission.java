@@ -33,7 +33,7 @@ final class CommandAdmission {
    * commands.
    *
    * @param committedIndex the current commit index. Nothing is rejected before it is applied,
-   *     because a committed command may raise the level
+   *     because a committed command may raise the format level
    * @param log appends commands as one entry
    */
   CompletableFuture<ProposeResponse> append(

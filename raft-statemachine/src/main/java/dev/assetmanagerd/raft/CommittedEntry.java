@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A committed entry that waits to be applied.
  *
- * @param entry null for Ratis's own entries, which only move the position
+ * @param entry null for Ratis's own entries, which only advance the applied log position
  * @param bytes size in the log
  * @param proposal set if this node proposed the entry and a caller waits for the outcomes
  * @param done completes when the entry's transaction is committed

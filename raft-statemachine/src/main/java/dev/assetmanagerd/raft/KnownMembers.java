@@ -31,9 +31,9 @@ final class KnownMembers {
   }
 
   /**
-   * Whether the known configuration is newer than this node's request to join. The log may begin
-   * much earlier, with configurations that name an earlier node of the same id, or that have just
-   * removed it.
+   * Whether this node's latest Raft configuration is newer than its request to join. Older
+   * configurations must be ignored, because they may add or remove an earlier node with the same
+   * id.
    */
   boolean present() {
     long behind = directory.joinedBehind();

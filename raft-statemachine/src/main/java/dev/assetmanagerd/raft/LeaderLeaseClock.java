@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  *
  * <p>The monotonic clock stands still while a machine is suspended, and a leader would wake up with
  * its lease intact. The wall clock runs on. So this clock follows the monotonic one, and also takes
- * each forward jump of the wall clock. A wall clock that is set can only shorten a lease.
+ * each forward jump of the wall clock. Adjusting the wall clock can only shorten a lease.
  */
 final class LeaderLeaseClock implements LongSupplier {
   /**
@@ -49,7 +49,7 @@ final class LeaderLeaseClock implements LongSupplier {
     return nanos + jumpedNanos;
   }
 
-  /** Whether this clock has jumped or was created since it showed {@code nanos}. */
+  /** Whether the last jump of this clock, or its creation, happened at or after {@code nanos}. */
   synchronized boolean jumpedSince(long nanos) {
     return lastJumpNanos - nanos >= 0;
   }

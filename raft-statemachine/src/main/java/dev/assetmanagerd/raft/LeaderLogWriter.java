@@ -64,7 +64,7 @@ final class LeaderLogWriter {
     this.executor = executor;
   }
 
-  /** Reports the entries that are applied from now on. */
+  /** Sets the listener that is told when an entry proposed by this node has been applied. */
   void listen(AppliedEntryListener listener) {
     this.listener = listener;
   }
@@ -86,8 +86,8 @@ final class LeaderLogWriter {
     long term = division.getInfo().getCurrentTerm();
     var proposal = new ProposedEntry(entryFactory.stamp(commands, term), term, System::nanoTime);
     if (proposal.size() > RatisConfig.ENTRY_BYTES_MAX / 2) {
-      // Ratis would refuse it too, but never release the permit: after 4,096 such entries it
-      // refuses all writes.
+      // Ratis would refuse the entry too, but leak one of its 4,096 permits for pending writes.
+      // Once all have leaked, it refuses every write.
       throw new IllegalArgumentException(
           "the Raft log entry is too large: " + proposal.size() + " bytes");
     }

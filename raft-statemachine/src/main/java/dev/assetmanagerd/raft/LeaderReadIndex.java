@@ -27,9 +27,9 @@ import java.util.concurrent.Executor;
  *       before.
  * </ul>
  *
- * <p>The lease is measured by the {@link LeaderLeaseClock} from the making of the message, so
- * pauses, suspended machines and wrong wall clocks do no harm. A hypervisor that stops both clocks
- * does.
+ * <p>The lease is measured by the {@link LeaderLeaseClock} from the time the message was created,
+ * so pauses, suspended machines and wrong wall clocks do no harm. A hypervisor that stops both
+ * clocks does.
  *
  * <p>For Ratis's own linearizable reads, see {@link LeadershipEvidence}.
  *
@@ -39,12 +39,15 @@ final class LeaderReadIndex {
   /** A read that waits for a majority to confirm the leader, because the lease did not cover it. */
   private record Waiter(long askedNanos, CompletableFuture<Long> index) {}
 
-  /** Length of the lease, as a part of timeout.min. An {@link EarlyElection} has to wait it out. */
+  /**
+   * The leader lease as a fraction of the minimum election timeout. An {@link EarlyElection} must
+   * wait until the lease has expired.
+   */
   private static final double LEASE_RATIO = 0.36;
 
   /**
-   * Caps the election timeout that the lease is based on at its default. While a longer timeout is
-   * being rolled out, some voters still use the default, and the leader cannot tell.
+   * The longest election timeout used to compute the lease, which is the default timeout. While a
+   * longer one is being rolled out, some voters still use the default, and the leader cannot tell.
    */
   private static final Duration TIMEOUT_TRUSTED_MAX = Duration.ofSeconds(1);
 
@@ -72,7 +75,7 @@ final class LeaderReadIndex {
     this.settleNanos = settleNanos;
   }
 
-  /** Length of the lease for this node's {@code timeout.min}. */
+  /** Returns the length of the leader lease for a minimum election timeout. */
   static long leaseNanos(Duration electionTimeoutMin) {
     long trusted = Math.min(electionTimeoutMin.toNanos(), TIMEOUT_TRUSTED_MAX.toNanos());
     return (long) (trusted * LEASE_RATIO);
@@ -99,7 +102,7 @@ final class LeaderReadIndex {
     return leaseSuspended ? -1 : confirmed(now - leaseNanos, now - settleNanos);
   }
 
-  /** Sends heartbeats, because those of Ratis are further apart than the lease is long. */
+  /** Renews the leader lease with extra heartbeats, because it would expire between Ratis's own. */
   void renewLease() {
     if (raft.leading()) {
       evidence.triggerHeartbeats();
@@ -136,8 +139,9 @@ final class LeaderReadIndex {
   }
 
   /**
-   * Returns an upper bound of the time since a majority confirmed this leader: 0 within the lease,
-   * -1 if there is none. On a slow network, answers take longer than the lease lasts.
+   * Returns an upper bound on the time since a majority confirmed this leader: 0 within the lease,
+   * or -1 without a recent confirmation. On a slow network, replies take longer than the lease
+   * lasts.
    */
   long nanosSinceConfirmed() {
     if (acceptedWithin(leaseNanos)) {
@@ -176,7 +180,10 @@ final class LeaderReadIndex {
     return waiter.index();
   }
 
-  /** Call this when a follower has accepted a message, and when this node's role changes. */
+  /**
+   * Completes the waiting reads that a majority has confirmed, or fails them if this node no longer
+   * leads. Call this when a follower accepts a message, and when this node's role changes.
+   */
   void evaluate() {
     List<Runnable> completions = new ArrayList<>();
     synchronized (waiters) {
@@ -216,7 +223,8 @@ final class LeaderReadIndex {
         unbrokenNanos == Long.MAX_VALUE
             ? evidence.majoritySince(raft.members(), raft.selfId(), sinceNanos)
             : evidence.majorityUnbroken(raft.members(), raft.selfId(), sinceNanos, unbrokenNanos);
-    // This node must have led in one term throughout, because the evidence is of that term.
+    // Check that this node still leads in the same term, because confirmations are valid only in
+    // the term in which they were received.
     return majority && raft.leading() && raft.term() == term ? index : -1;
   }
 }

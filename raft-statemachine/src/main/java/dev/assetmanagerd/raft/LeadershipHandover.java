@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 final class LeadershipHandover {
   private static final Logger LOG = LoggerFactory.getLogger(LeadershipHandover.class);
 
-  /** Entries in flight are committed within this time, unless there is no majority. */
+  /** How long a transfer waits for entries in flight. Enough unless the majority is lost. */
   private static final long DRAIN_MILLIS_MAX = 1_000;
 
   private final RaftServer server;
@@ -85,7 +85,10 @@ final class LeadershipHandover {
             e -> LOG.info("leadership was not handed over before stopping: {}", e.toString()));
   }
 
-  /** Waits for entries in flight first, so that no caller gets an unknown outcome. */
+  /**
+   * Transfers leadership after waiting for entries in flight, whose outcome would otherwise be
+   * unknown.
+   */
   private CompletableFuture<Void> request(RaftPeerId target, Duration timeout) {
     Deadline limit = Deadline.after(DRAIN_MILLIS_MAX, TimeUnit.MILLISECONDS);
     return timers

@@ -5,7 +5,7 @@ package dev.assetmanagerd.raft;
  * which must not be blocked for long.
  */
 public interface LeadershipListener {
-  /** This node leads and has applied everything of earlier terms. */
+  /** Called when this node leads and has applied all entries of earlier terms. */
   void onLeaderReady(long term);
 
   /** This node is no longer the leader, or cannot be sure that it is. */

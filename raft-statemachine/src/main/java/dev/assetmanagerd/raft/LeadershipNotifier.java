@@ -76,7 +76,7 @@ final class LeadershipNotifier implements AutoCloseable {
     }
   }
 
-  /** Reports the loss of leadership if that is still due, then ends the thread. */
+  /** Tells the listener that leadership is lost, if this node was leading, and stops the thread. */
   @Override
   public void close() {
     lost();

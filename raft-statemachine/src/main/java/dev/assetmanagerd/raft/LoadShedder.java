@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>With a queue of fixed length, every command would wait for the whole queue during an overload,
  * and many callers would give up before they are served. So the limit of pending commands adapts,
  * like the congestion window of TCP. It grows while commands finish faster than the target latency,
- * and shrinks while they are slower. Each step is the square root of the ratio, because the
- * measured commands started under the former limit, and full steps would oscillate.
+ * and shrinks while they are slower. Each step is the square root of the ratio of target to
+ * measured latency, because the measured commands started under the former limit, and full steps
+ * would oscillate.
  *
  * <p>Only commands that begin something may be refused: leases, build requests, uploads, imports,
  * and assets without an upload. Refusing a command that continues or ends something would cost
@@ -31,12 +32,15 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class LoadShedder {
-  /** New work leaves half of the queue to other commands. */
+  /**
+   * The highest limit on pending commands. Leaves half of the queue for commands that must not be
+   * refused.
+   */
   static final int BOUND_MAX = ProposalQueue.WAITING_COMMANDS_MAX / 2;
 
   /**
-   * Up to this many commands are never refused. They fit into one log entry; if they are slow, the
-   * reason is not the load.
+   * The lowest limit on pending commands. This many fit into one log entry, so if they are slow,
+   * load is not the cause.
    */
   static final int BOUND_MIN = 256;
 
@@ -79,7 +83,7 @@ final class LoadShedder {
   @GuardedBy("this")
   private int finished;
 
-  /** Mean duration of the commands in the last window. */
+  /** Mean latency of the commands that finished in the last measurement window. */
   @GuardedBy("this")
   private long meanNanos;
 

@@ -71,7 +71,7 @@ final class LogEntryFactory {
       countedNanos = now;
       reading += ADVANCE_MILLIS_MAX;
     } else {
-      // Not "now", so that the fraction of a millisecond is counted next time.
+      // Advance by whole milliseconds only, so that the remainder is counted next time.
       countedNanos += TimeUnit.MILLISECONDS.toNanos(millis);
       reading += millis;
     }

@@ -15,7 +15,7 @@ import java.util.OptionalLong;
  * positions stay valid. Thread-safe.
  */
 public final class LogIndexOffset {
-  /** No log is this long, and no offset except 0 is smaller. */
+  /** The smallest non-zero offset. It is higher than any real log index. */
   public static final long MIN = 1_000_000_000_000L;
 
   /** Keeps indexes within the range of integers that JavaScript represents exactly. */

@@ -37,7 +37,10 @@ final class MemberActivityRecorder {
   private final Function<List<Command>, CompletableFuture<ProposeResponse>> log;
   private final AtomicBoolean inFlight = new AtomicBoolean();
 
-  /** Chosen once, so that a repeated proposal cannot store a second offset. */
+  /**
+   * The encoded log index offset for a restored cluster. Chosen once, so that a repeated proposal
+   * cannot store a second offset.
+   */
   private final String offsetMarker;
 
   private volatile boolean polledAsLeader;
@@ -62,7 +65,10 @@ final class MemberActivityRecorder {
     this.log = log;
   }
 
-  /** Makes the first poll early after a restore, because watchers wait for the offset. */
+  /**
+   * Polls as soon as this node first leads a restored cluster, because watchers wait until the log
+   * index offset is stored.
+   */
   void pollIfRestored() {
     if (!polledAsLeader && LogIndexOffset.isRestored(lineage)) {
       poll();

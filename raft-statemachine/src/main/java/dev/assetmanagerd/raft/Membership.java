@@ -39,8 +39,8 @@ public final class Membership {
   private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
   /**
-   * All members have the same priority, so that leadership moves only if it must, or is
-   * transferred.
+   * The Ratis election priority of every member. With equal priorities, leadership moves only after
+   * a failure or an explicit transfer.
    */
   private static final int PRIORITY = 0;
 
@@ -60,7 +60,7 @@ public final class Membership {
   }
 
   /**
-   * Takes a snapshot that contains at least the entry of an index.
+   * Takes a Raft snapshot that covers the log at least up to the given index.
    *
    * <p>A new member gets the leader's latest snapshot, with the present members, and the log after
    * it. Without one it would read the log from the beginning and believe each old configuration in
@@ -90,8 +90,8 @@ public final class Membership {
 
   /**
    * The members as this node knows them; the latest change may not be committed. This node's own
-   * addresses come from its configuration, which may be newer than the log, unless they are local
-   * and the log has addresses that other hosts can use.
+   * addresses come from its settings, which may be newer than the log. However, loopback or
+   * wildcard addresses never replace logged addresses that other hosts can reach.
    */
   public Members current() {
     Members logged = membersOf(raft.members());
@@ -175,8 +175,8 @@ public final class Membership {
     if (membersOf(raft.members()).equals(current())) {
       return CompletableFuture.completedFuture(null);
     }
-    // Ratis ignores a change of addresses alone, but not one of priorities. So all members get
-    // another priority.
+    // Ratis ignores a configuration in which only addresses have changed. Change all members'
+    // priorities too, so that it is written to the log.
     boolean usual =
         raft.members().getAllPeers().stream().allMatch(peer -> peer.getPriority() == PRIORITY);
     return set(members, current().all(), usual ? PRIORITY + 1 : PRIORITY);

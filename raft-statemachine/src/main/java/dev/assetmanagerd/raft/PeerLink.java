@@ -28,6 +28,6 @@ public interface PeerLink {
   CompletableFuture<Boolean> isMember(
       String nodeId, ClusterName cluster, String memberId, Deadline deadline);
 
-  /** Called with the other members at the start and after every change. */
+  /** Sets the other members' addresses. Called at startup and whenever they change. */
   void others(List<PeerSpec> others);
 }

@@ -14,7 +14,7 @@ public record PeerSpec(String id, String raftAddress, String apiAddress) {
   private static final Pattern LOCAL =
       Pattern.compile("(localhost|127\\..*|0\\.0\\.0\\.0|\\[?(::1?|0(:0){6}:[01])]?):\\d+");
 
-  /** Whether an address is local, so that other hosts would reach themselves with it. */
+  /** Whether either address is a loopback or wildcard address, which other hosts cannot use. */
   public boolean isLocal() {
     return LOCAL.matcher(raftAddress).matches() || LOCAL.matcher(apiAddress).matches();
   }

@@ -54,7 +54,7 @@ final class PendingCommand {
     return future;
   }
 
-  /** Returns false if the command has expired and must not be sent. */
+  /** Marks the command as sent. Returns false if it has expired and must not be sent. */
   boolean markSent() {
     return state.compareAndSet(State.WAITING, State.SENT);
   }

@@ -379,7 +379,7 @@ final class RaftEngine {
     callbacks.shutdown();
   }
 
-  /** Passes events on from the threads of Ratis. */
+  /** Forwards the state machine's events, which arrive on Ratis's threads, to the node's parts. */
   private final class Events implements RegistryStateMachine.Events {
     @Override
     public void leaderReady() {
@@ -441,7 +441,8 @@ final class RaftEngine {
   }
 
   /**
-   * Completes the futures of callers, so that Ratis and the applying thread never run their code.
+   * Creates the pool that completes callers' futures, so that their callbacks never run on Ratis's
+   * threads or the apply thread.
    */
   private static ExecutorService callbackThreads() {
     ThreadPoolExecutor threads = Threads.pool("raft-callback-%d", 4);

@@ -87,8 +87,8 @@ public final class RaftMonitor {
   }
 
   /**
-   * Totals of the registry. The first call after the registry was opened reads all assets, about a
-   * million a second.
+   * Returns the registry's counts of assets, leases and events. The first call after the registry
+   * was opened reads all assets, about a million a second.
    *
    * @throws dev.assetmanagerd.registry.model.RegistryException if the database fails, or this node
    *     has stopped

@@ -240,9 +240,9 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * Whether this node bootstrapped its cluster, and either has not restarted since or is still at
-   * the first format level. Versions that knew only that level recorded no initial members, so
-   * their clusters do not count as new.
+   * Whether this node's cluster is new: the node bootstrapped it, and either has not restarted
+   * since or is still at the base format level. After a restart, clusters from releases that knew
+   * only that level do not count, because those releases recorded no initial members.
    */
   public boolean isBootstrapping() {
     return engine.bootstrap || (!founders().isEmpty() && formatLevel() == FormatLevels.BASE);
@@ -345,8 +345,8 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    * @param to id of the new leader; null for the most up-to-date member
    * @return fails with {@link NotLeaderException} if this node does not lead, with {@link
    *     IllegalArgumentException} if there is no such member, and with {@link
-   *     ClusterUnavailableException} if the member did not take over in time; then this node leads
-   *     on
+   *     ClusterUnavailableException} if the member did not take over in time; then this node
+   *     remains the leader
    */
   public CompletableFuture<Void> transferLeadership(@Nullable String to, Duration timeout) {
     return engine.handover.transfer(to, timeout);
@@ -416,7 +416,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    * process must then exit, because Ratis leaves the JVM running.
    */
   public CompletionStage<Throwable> terminated() {
-    // Not a copy, because copies stay registered until the future completes.
+    // Return the future itself, because each copy would stay in memory until it completes.
     return engine.terminated;
   }
 

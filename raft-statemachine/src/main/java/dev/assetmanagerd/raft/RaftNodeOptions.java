@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param dataDirectory holds {@code raft/}, {@code db/} and {@code node.json}
  * @param electionTimeoutMin the shortest time that a follower waits for a leader before it stands
  *     for election
- * @param electionTimeoutMax the longest time
+ * @param electionTimeoutMax the longest time that a follower waits
  * @param snapshotThreshold entries after which the next snapshot is due
  * @param version of the program, for the status
  * @param writeWaitMax mean command latency above which new work is refused
@@ -91,7 +91,7 @@ public record RaftNodeOptions(
   }
 
   /**
-   * Returns a copy that bootstraps a cluster with these data directories.
+   * Returns a copy that bootstraps a cluster with these initial members.
    *
    * @throws IllegalArgumentException if they are not those of {@code peers}
    */

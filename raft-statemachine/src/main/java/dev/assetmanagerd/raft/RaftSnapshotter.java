@@ -113,7 +113,8 @@ final class RaftSnapshotter implements AutoCloseable {
       return files.latestIndex();
     }
     long started = System.nanoTime();
-    // Not in the directory of Ratis, which an installed snapshot may replace meanwhile.
+    // Write the copy outside Ratis's snapshot directory, because installing a snapshot from the
+    // leader may replace that directory meanwhile.
     Path copy = registry.file().resolveSibling("snapshot.tmp");
     Files.deleteIfExists(copy);
     try {

@@ -172,7 +172,7 @@ final class ReadBarrier {
       next = null;
     }
     if (following != null) {
-      // Not on this thread, because rounds would nest on the stack.
+      // Start the next round on another thread, to avoid unbounded recursion.
       executor.execute(() -> attempt(following));
     }
   }

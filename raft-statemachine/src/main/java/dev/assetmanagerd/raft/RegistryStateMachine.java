@@ -87,7 +87,10 @@ final class RegistryStateMachine extends BaseStateMachine {
             events::failed);
   }
 
-  /** To be called when the server's start has returned. */
+  /**
+   * Records that the Raft server has started. From now on, {@code getLatestSnapshot} reports real
+   * snapshot files instead of the live database.
+   */
   void markStarted() {
     started = true;
   }
@@ -167,8 +170,8 @@ final class RegistryStateMachine extends BaseStateMachine {
 
   /**
    * Rejects an entry that was built in another term, because its cluster time reading is valid only
-   * in that term. The exception makes the leader step down; any other would leak a Ratis write
-   * permit.
+   * in that term. The exception makes the leader step down; any other kind would leak one of
+   * Ratis's permits for pending writes.
    */
   private void requireSameTerm(ProposedEntry proposal) throws IOException {
     RaftServer.Division division = getServer().join().getDivision(getGroupId());

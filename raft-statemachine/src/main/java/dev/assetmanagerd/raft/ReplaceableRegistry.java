@@ -125,7 +125,7 @@ final class ReplaceableRegistry implements AutoCloseable {
     }
   }
 
-  /** Keeps the database from being closed or replaced during the work. */
+  /** Runs {@code work} under a lock that keeps the database from being closed or replaced. */
   private <T> T using(Function<RegistryDatabase, T> work) {
     lock.readLock().lock();
     try {

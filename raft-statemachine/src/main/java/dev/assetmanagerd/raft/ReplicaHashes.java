@@ -29,7 +29,7 @@ final class ReplicaHashes implements ApplyThread.Checks, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaHashes.class);
   private static final long CANCEL_SECONDS = 30;
 
-  /** How long applying entries may wait until the former check has stopped. */
+  /** How long the apply thread waits for the previous check to stop before it skips a new one. */
   private static final long SUPERSEDE_SECONDS = 1;
 
   private final Supplier<RegistrySnapshot> snapshots;

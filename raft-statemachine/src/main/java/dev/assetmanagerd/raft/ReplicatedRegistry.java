@@ -41,7 +41,8 @@ public interface ReplicatedRegistry {
 
   /**
    * An upper bound of how old this node's registry is: the time since it last heard from a leader.
-   * Nearly zero on a leader with a lease; decades if there never was one.
+   * Nearly zero on a leader with a lease; decades if this node has not been up to date since it
+   * started.
    */
   Duration staleness();
 }

@@ -37,7 +37,7 @@ final class Timers implements AutoCloseable {
     Threads.repeat(executor, period, period, task);
   }
 
-  /** Returns the future, which fails at the deadline unless it has completed. */
+  /** Makes {@code future} fail at the deadline unless it has completed by then, and returns it. */
   @CanIgnoreReturnValue
   <T> CompletableFuture<T> bound(
       CompletableFuture<T> future, Deadline deadline, Supplier<Throwable> failure) {

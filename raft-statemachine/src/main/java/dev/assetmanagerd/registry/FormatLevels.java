@@ -25,10 +25,10 @@ import java.util.Optional;
  * that level; new behaviour needs a new level. Thread-safe.
  */
 public final class FormatLevels {
-  /** The level of a new registry. Level 1 was never released. */
+  /** The format level of a new registry. Level 1 was never released. */
   public static final int BASE = 2;
 
-  /** The highest level that this program supports. */
+  /** The highest format level that this program supports. */
   public static final int HIGHEST =
       Arrays.stream(FormatFeature.values()).mapToInt(FormatFeature::level).max().orElseThrow();
 
@@ -39,7 +39,7 @@ public final class FormatLevels {
     return RegistryFeatures.typeOf(command) != null;
   }
 
-  /** The level that an entry with this command needs; {@link #BASE} for an unknown kind. */
+  /** The format level that an entry with this command needs; {@link #BASE} for an unknown kind. */
   public static int neededBy(Command command) {
     CommandType<?, ?> type = RegistryFeatures.typeOf(command);
     int kind = type == null ? BASE : type.since().level();
@@ -153,8 +153,8 @@ public final class FormatLevels {
   }
 
   /**
-   * Removes the optional parts of a command that need a higher level than {@code level}. A leader
-   * with an older program would refuse the whole command because of them.
+   * Removes the optional parts of a command that need a higher format level than {@code level}. A
+   * leader with an older program would refuse the whole command because of them.
    */
   public static Command fitted(Command command, int level) {
     if (FormatFeature.HOSTS.isIn(level)) {
@@ -186,8 +186,8 @@ public final class FormatLevels {
   }
 
   /**
-   * The reason not to add a command to the log of a registry at {@code level}: applying it would
-   * reject it, or stop this node. Empty if the command is allowed.
+   * Returns a rejection if this program does not know the command, or if the registry's format
+   * level does not allow it. Empty if the command may be appended to the log.
    */
   public static Optional<Outcome> refusal(Command command, int level) {
     if (!isKnown(command)) {
@@ -216,7 +216,9 @@ public final class FormatLevels {
     return tooHigh(command, level);
   }
 
-  /** The rejection of a command that needs a higher level than the registry has. */
+  /**
+   * Returns a rejection if the command needs a format level above {@code level}; otherwise empty.
+   */
   static Optional<Outcome> tooHigh(Command command, int level) {
     int needed = neededBy(command);
     if (needed <= level || command.hasRaiseFormatLevel()) {

@@ -49,7 +49,8 @@ final class LogEntryApplier {
   private int formatLevel;
 
   /**
-   * The last Raft term whose recovery epoch is known to be recorded. Avoids a query for each entry.
+   * The last Raft term whose epoch (its unique id in recovery records) is known to be stored.
+   * Avoids a query for each entry.
    */
   private long epochTerm;
 

@@ -9,8 +9,8 @@ import java.nio.file.Path;
 
 /**
  * Creates and migrates the schema. Opening a registry creates the {@link BaseSchema}. The command
- * that raises the level creates the {@link TableDefinition tables} of the later levels, in its own
- * transaction.
+ * that raises the format level creates the {@link TableDefinition tables} of the later levels, in
+ * the transaction that applies it.
  */
 final class Migrations {
   /** Identifies the file as a registry ("amdr"). Other SQLite files are refused. */
@@ -23,8 +23,8 @@ final class Migrations {
   }
 
   /**
-   * The schema version of a registry at a level. Every level has its own, even without migrations,
-   * so that programs that do not support the level refuse the file.
+   * The schema version of a registry at a format level. Every level has its own, even without
+   * migrations, so that programs that do not support the level refuse the file.
    */
   static int version(int level) {
     return BaseSchema.STEPS.size() + level - FormatLevels.BASE;
@@ -41,7 +41,7 @@ final class Migrations {
   }
 
   /**
-   * Raises the registry's level within the open transaction.
+   * Raises the registry's format level within the open transaction.
    *
    * @param clockMillis the cluster clock
    */
@@ -61,7 +61,7 @@ final class Migrations {
   }
 
   /**
-   * Migrates a file to the base level in one transaction. So a file is either empty or at a
+   * Migrates a file to the base format level in one transaction. So a file is either empty or at a
    * supported level.
    */
   static void migrate(Sql sql, Path file) {
@@ -88,7 +88,7 @@ final class Migrations {
   /**
    * The schema version of a file; 0 if it is empty.
    *
-   * @throws RegistryException if the file is not a registry, or its level is not supported
+   * @throws RegistryException if the file is not a registry, or its format level is not supported
    */
   static long knownVersion(Sql sql, Path file) {
     long application = sql.integer("PRAGMA application_id");

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RegistryDatabase implements AutoCloseable {
   /**
-   * How often to try opening a read transaction before the writer commits again. An attempt takes
-   * under a millisecond, which is faster than most writes.
+   * How often the initial count of assets tries to open a read transaction that matches the
+   * writer's counters. An attempt takes under a millisecond, which is faster than most writes.
    */
   private static final int COUNT_TRIES = 100;
 
@@ -44,7 +44,7 @@ public final class RegistryDatabase implements AutoCloseable {
   private final AtomicBoolean closed = new AtomicBoolean();
   private final ReentrantLock counting = new ReentrantLock();
 
-  /** The counts when this database was opened. */
+  /** The asset and lease counts when this database was opened; null until first needed. */
   @GuardedBy("counting")
   private RegistryCounters.@Nullable Counted atOpening;
 
@@ -65,8 +65,8 @@ public final class RegistryDatabase implements AutoCloseable {
    * FormatLevels#BASE}.
    *
    * @param file in an existing directory
-   * @throws RegistryException if the file cannot be opened, is not a registry, or has a level that
-   *     this program does not support; it is not changed then
+   * @throws RegistryException if the file cannot be opened, is not a registry, or has a format
+   *     level that this program does not support; it is not changed then
    */
   static RegistryDatabase open(Path file, RegistryOptions options) {
     Path absolute = file.toAbsolutePath();
@@ -114,8 +114,8 @@ public final class RegistryDatabase implements AutoCloseable {
   }
 
   /**
-   * Totals of the registry. The first call reads all assets, about a million a second; later calls
-   * read nothing.
+   * Returns the counts of assets, leases and events. The first call reads all assets, about a
+   * million a second; later calls read nothing.
    *
    * @throws RegistryBusyException if the first call finds no moment between two transactions; the
    *     next call tries again
@@ -135,7 +135,7 @@ public final class RegistryDatabase implements AutoCloseable {
     }
   }
 
-  /** Events since this database was opened. Also works after it was closed. */
+  /** Returns the event counts since this database was opened. Also works after it was closed. */
   public RegistryEventCounts events() {
     return writer.counted().events();
   }

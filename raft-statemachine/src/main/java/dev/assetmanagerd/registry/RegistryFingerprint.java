@@ -16,7 +16,10 @@ import java.util.List;
 public record RegistryFingerprint(String images, String usage) {
   private static final int DIGITS = 12;
 
-  /** Excludes the member files of sets, because they change only together with their set. */
+  /**
+   * The SQL condition for images. It excludes VM saves, and also the member files of sets, which
+   * change only together with their set.
+   */
   private static final String IS_IMAGE =
       "a.status <> 3 AND a.type <= "
           + AssetType.ASSET_TYPE_SET_VALUE
@@ -46,7 +49,10 @@ public record RegistryFingerprint(String images, String usage) {
     return TableDefinition.table(FormatFeature.VMS, "", query, columns);
   }
 
-  /** Reads all assets. Needs the format level of {@link FormatFeature#VMS}. */
+  /**
+   * Computes the fingerprint by reading all assets. Needs the format level of {@link
+   * FormatFeature#VMS}.
+   */
   public static RegistryFingerprint of(RegistryView view) {
     Sql sql = view.context().sql();
     return new RegistryFingerprint(

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Totals of a registry, updated with every transaction.
+ * A registry's counts of assets, leases and events, updated with every transaction.
  *
  * @param assets by type and status, including combinations without assets
  * @param leases includes expired leases that no command has ended

@@ -103,7 +103,10 @@ public final class RegistryView {
   private final ApplyProgress progress;
   private boolean closed;
 
-  /** The connection must have begun a read transaction. This fixes its snapshot. */
+  /**
+   * Creates a view on a connection that has begun a read transaction. The first read, made here,
+   * fixes the snapshot that the view sees.
+   */
   RegistryView(Sql sql) {
     this.sql = sql;
     this.progress = ApplyProgress.read(sql);
@@ -160,9 +163,9 @@ public final class RegistryView {
   }
 
   /**
-   * Returns the rejection that registering these assets would get for exceeding a quota, once
-   * replaced saves are deleted. Agents choose their merges by it, so it must not depend on how far
-   * the leader has got.
+   * Returns a rejection if these assets would exceed a quota even after replaced saves are deleted.
+   * Agents use the result to choose which layers to merge, so it must not depend on whether the
+   * leader has deleted those saves yet.
    */
   public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
     EntryContext now = new EntryContext(0, clusterTimeMillis(), 0, formatLevel(), "", "");
@@ -221,7 +224,10 @@ public final class RegistryView {
     return feature.isIn(formatLevel());
   }
 
-  /** Ids of all nodes that have ever been members, sorted; empty below format level 3. */
+  /**
+   * Returns the sorted records of members that have participated in Raft, as {@code
+   * lineage/nodeId}, and of the log index offsets of restored clusters. Empty below format level 3.
+   */
   public List<String> recordedMembers() {
     return !has(FormatFeature.MEMBER_NOTES)
         ? List.of()
@@ -276,8 +282,9 @@ public final class RegistryView {
   }
 
   /**
-   * Whether an asset has been idle for a time, apart from leases. The full time must have passed on
-   * the cluster clock, or half of it there and the full time on the wall clock, which may be wrong.
+   * Whether an asset has been unused for the period of {@code idle}, ignoring leases. Either the
+   * whole period must have passed in cluster time, or half of it in cluster time and all of it on
+   * the wall clock. The wall clock alone is not trusted.
    *
    * @param asset from this view
    */
@@ -303,7 +310,7 @@ public final class RegistryView {
     return open().first(CHECKSUM, row -> true, checksum).isPresent();
   }
 
-  /** What a build was asked to pull; empty for an automatic build. */
+  /** Returns the {@code asset pull} request stored for a build; empty for an automatic build. */
   public Optional<PullOrder> pull(String buildKey) {
     return PullRows.order(open(), buildKey, formatLevel());
   }

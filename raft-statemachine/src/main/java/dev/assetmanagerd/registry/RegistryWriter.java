@@ -80,7 +80,10 @@ public final class RegistryWriter {
     return formatLevel;
   }
 
-  /** The counts of committed transactions since the start. Can be called on any thread. */
+  /**
+   * How the committed transactions have changed the asset, lease and event counts since the
+   * database was opened. Can be called on any thread.
+   */
   RegistryCounters.Counted counted() {
     return applier.counters().committed();
   }

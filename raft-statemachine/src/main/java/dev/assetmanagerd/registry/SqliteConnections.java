@@ -69,7 +69,7 @@ final class SqliteConnections {
   /** A connection for reading. The file must exist and have the current schema. */
   static Sql reader(Path file) {
     if (!Files.isRegularFile(file)) {
-      // An unresponsive disk has the same symptom.
+      // The file also appears to be missing if its disk is unresponsive.
       throw new RegistryException(
           file + " does not exist", new NoSuchFileException(file.toString()));
     }
@@ -99,7 +99,7 @@ final class SqliteConnections {
     }
   }
 
-  /** Fails if a page, a reference or a count of the file is wrong. */
+  /** Throws if the file has a damaged page, a broken foreign key or a wrong lease count. */
   static void verify(Path file, boolean indexes) {
     try {
       verifyContent(file, indexes);

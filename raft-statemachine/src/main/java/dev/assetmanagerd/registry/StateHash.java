@@ -36,7 +36,7 @@ final class StateHash {
     this.pause = pause;
   }
 
-  /** Reads the whole registry. The use of memory does not depend on its size. */
+  /** Hashes the whole registry. Memory use does not depend on the registry's size. */
   static String of(Sql sql) {
     return of(sql, () -> {});
   }
@@ -57,7 +57,7 @@ final class StateHash {
     return hash.finish();
   }
 
-  /** Hashes only the rows that these tables select. */
+  /** Hashes only the rows returned by the hash queries of these table definitions. */
   static String ofRows(Sql sql, List<TableDefinition> tables) {
     StateHash hash = new StateHash(() -> {});
     tables.forEach(table -> hash.add(sql, table));

@@ -51,7 +51,10 @@ final class UnknownFields {
         .forEach(field -> add(field.getMessageType(), shapes));
   }
 
-  /** Maps are left out, because protobuf keeps no unknown fields in their entries. */
+  /**
+   * Whether a field contains messages. Maps do not count, because protobuf keeps no unknown fields
+   * in their entries.
+   */
   private static boolean holdsMessages(FieldDescriptor field) {
     return field.getJavaType() == FieldDescriptor.JavaType.MESSAGE && !field.isMapField();
   }

@@ -50,8 +50,8 @@ final class CrashCleanup {
   }
 
   /**
-   * Ratis replaces the directory of snapshots with two renames. After a crash between them, only
-   * the old directory, which was moved away, has snapshots.
+   * Restores the old snapshot directory if the current one is missing. Ratis replaces the directory
+   * with two renames, and the node may have crashed between them.
    */
   private static void putBackSnapshots(Path group) throws IOException {
     Path snapshots = group.resolve(SNAPSHOTS);

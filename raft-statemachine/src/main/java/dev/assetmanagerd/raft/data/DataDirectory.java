@@ -236,8 +236,8 @@ public final class DataDirectory {
    *
    * @param peers ids of the configured members
    * @throws DamagedException if data are damaged, missing or another cluster's
-   * @throws IOException if one of the first members has no entry yet, and is now configured with
-   *     other members than before: it would count majorities differently
+   * @throws IOException if the configured members have changed before this initial member received
+   *     its first log entry, because it would count majorities differently
    */
   void requireWhole(Set<String> peers) throws IOException {
     Path group = group();

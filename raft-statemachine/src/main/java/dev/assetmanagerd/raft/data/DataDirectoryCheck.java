@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks the data of a node that has taken part before. This happens before it sends a message: a
- * node that lost acknowledged entries could help to elect a leader that never had them.
+ * Checks the data of a node that has run before. The check precedes the node's first message,
+ * because a node that lost acknowledged entries could help to elect a leader that never had them.
  */
 final class DataDirectoryCheck {
   /** Larger registries skip the check of SQLite's indexes, which would delay startup. */
@@ -52,7 +52,8 @@ final class DataDirectoryCheck {
   /**
    * Checks the votes, snapshots, registry and log, and repairs crash damage where that is safe.
    *
-   * @return whether there are entries, applied or not, beyond those of a backup
+   * @return whether the node has any log entries, applied or not, other than those restored from a
+   *     backup
    * @throws DamagedException if data are damaged or missing
    */
   boolean run() throws IOException {
@@ -139,7 +140,8 @@ final class DataDirectoryCheck {
   }
 
   /**
-   * The log must reach the applied entries, because entries are on this node's disk before they are
+   * Checks that the log continues the registry or snapshot without a gap. It must also contain the
+   * entries applied after the snapshot, because entries are written to disk before they are
    * applied.
    */
   private void checkConnected(RaftLogCheck.Extent log, long applied, long snapshot)
@@ -175,7 +177,10 @@ final class DataDirectoryCheck {
     return newest;
   }
 
-  /** Returns false for a snapshot without a digest: it was interrupted, and is never used. */
+  /**
+   * Verifies a snapshot's MD5 digest. Returns false if it has no digest file, which means that the
+   * snapshot is incomplete and will not be used.
+   */
   private static boolean checkSnapshot(Path file) throws IOException {
     if (Files.notExists(MD5FileUtil.getDigestFileForFile(file.toFile()).toPath())) {
       return false;
@@ -198,8 +203,8 @@ final class DataDirectoryCheck {
   }
 
   /**
-   * Applied position of the database; {@link LogPosition#NONE} if there is none. It is then rebuilt
-   * from snapshot and log.
+   * Verifies the database and returns its applied log position. Returns {@link LogPosition#NONE} if
+   * there is no database, which is then rebuilt from the snapshot and the log.
    */
   private LogPosition checkDatabase() throws IOException {
     if (Files.notExists(database)) {

@@ -11,9 +11,9 @@ import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /**
- * The random id of an empty data directory, kept in {@code founding.json} until the node takes
- * part. It survives restarts; an emptied directory gets a new one. Not thread-safe; the caller
- * makes sure that no other process uses the directory.
+ * The random id of an empty data directory, kept in {@code founding.json} until {@code node.json}
+ * is written. It survives restarts; an emptied directory gets a new one. Not thread-safe; the
+ * caller makes sure that no other process uses the directory.
  */
 public final class DataDirectoryId {
   private static final String FILE = "founding.json";

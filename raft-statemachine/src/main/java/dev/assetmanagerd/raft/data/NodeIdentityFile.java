@@ -34,14 +34,15 @@ import org.apache.ratis.protocol.RaftGroupId;
  *     different lineages ignore each other
  * @param bootstrapped whether Raft has run here, so that its data must exist
  * @param joined whether the node was added to a running cluster
- * @param member whether such a node has become a member; until then it waits
+ * @param member whether a joining node has become a member; until then it waits
  * @param grown whether the node has ever had other members beside it, which rely on its votes and
  *     leases
  * @param damaged why the data must not be used any more; empty if they may
  * @param removed the reason, if the cluster has removed the node; otherwise empty
- * @param founders incarnation of each initial member if this node is one of them; otherwise empty
+ * @param founders data directory id of each initial member if this node is one of them; otherwise
+ *     empty
  * @param joinedBehind last log index that was committed before the node was added; -1 if it was not
- *     added, or by an older program
+ *     added, or was added by an older program
  * @param restored whether the data come from a backup, and no node has started with them yet
  * @param restoredAt index of the last entry in the backup; -1 if the data are not from a backup
  * @param restoredWith ids of the members that a restored node first started with; otherwise empty
@@ -74,7 +75,7 @@ record NodeIdentityFile(
     restoredWith = Collections.unmodifiableSortedSet(new TreeSet<>(restoredWith));
   }
 
-  /** Returns the marker for an unused directory, with an empty lineage. */
+  /** Returns the content of {@code node.json} for an unused directory, with an empty lineage. */
   static NodeIdentityFile fresh(String clusterId, String nodeId) {
     return new NodeIdentityFile(
         clusterId,

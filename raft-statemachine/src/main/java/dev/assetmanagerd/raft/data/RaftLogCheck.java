@@ -124,9 +124,9 @@ final class RaftLogCheck {
   }
 
   /**
-   * Gives a finished segment its final name. Ratis does not sync this rename before it begins the
-   * next segment. After a power cut there may be two unfinished segments, and Ratis does not start.
-   * This is the case if the first is complete and the second continues it.
+   * Gives a complete segment its final name, provided that the next segment continues it. Ratis
+   * does not sync this rename, so a power cut can leave two segments marked as in progress, and
+   * Ratis then refuses to start.
    */
   private void finish(Segment segment, Segment next) throws IOException {
     if (next.first() != last + 1) {
@@ -199,7 +199,7 @@ final class RaftLogCheck {
     }
   }
 
-  /** An entry is stored with its length before it and a checksum behind it. */
+  /** Returns an entry's size on disk, including its length prefix and its checksum. */
   private static long bytes(LogEntryProto entry) {
     int bytes = entry.getSerializedSize();
     return CodedOutputStream.computeUInt32SizeNoTag(bytes) + (long) bytes + Integer.BYTES;

@@ -46,7 +46,10 @@ public final class RaftSnapshotFiles extends SimpleStateMachineStorage {
     none = super.getLatestSnapshot() == null;
   }
 
-  /** Remembers that there is no snapshot, or Ratis would list the directory for every message. */
+  /**
+   * Returns the latest snapshot, or null. A null result is cached, because Ratis would otherwise
+   * list the directory for every message.
+   */
   @Override
   public @Nullable SingleFileSnapshotInfo getLatestSnapshot() {
     return none ? null : super.getLatestSnapshot();
@@ -106,7 +109,7 @@ public final class RaftSnapshotFiles extends SimpleStateMachineStorage {
     prepared.set(snapshot);
   }
 
-  /** Withdraws an offered copy that was not published. */
+  /** Deletes the registry copy passed to {@code offer}, unless it was published. */
   public void withdraw() throws IOException {
     Prepared unused = prepared.getAndSet(null);
     if (unused != null) {
@@ -115,9 +118,10 @@ public final class RaftSnapshotFiles extends SimpleStateMachineStorage {
   }
 
   /**
-   * Publishes the offered copy.
+   * Moves the registry copy passed to {@code offer} into place as the latest snapshot.
    *
-   * @return its index; Ratis's "none" if there is no copy, or none newer than the latest snapshot
+   * @return its index; {@code INVALID_LOG_INDEX} if there is no copy, or none newer than the latest
+   *     snapshot
    */
   public long publish() throws IOException {
     Prepared snapshot = prepared.getAndSet(null);

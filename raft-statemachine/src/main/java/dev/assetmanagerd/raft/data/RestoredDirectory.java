@@ -42,7 +42,7 @@ public final class RestoredDirectory {
   /** The lock file, which is ignored when checking that the directory is empty. */
   private static final String LOCK = "lock";
 
-  /** Ignored too, so that the root of a new file system counts as empty. */
+  /** Ignored when checking that the directory is empty, because a new file system contains it. */
   private static final String LOST_AND_FOUND = "lost+found";
 
   private final Path root;
@@ -103,7 +103,8 @@ public final class RestoredDirectory {
   }
 
   /**
-   * Ends the restore. A node may start on the directory after this returns.
+   * Installs the backup's registry as a Raft snapshot and writes {@code node.json}. A node may
+   * start on the directory after this returns.
    *
    * @param lineage name of the new lineage; not empty, and the same on all nodes that restore the
    *     same backup

@@ -20,7 +20,10 @@ public final class StoppedNodeData {
   private static final Logger LOG = LoggerFactory.getLogger(StoppedNodeData.class);
   private static final String MARKER = "node.json";
 
-  /** The marker is moved last, so that a node detects an interrupted move as missing data. */
+  /**
+   * The files and directories to quarantine. {@code node.json} is moved last, so that a node
+   * detects an interrupted move as missing data.
+   */
   private static final List<String> PARTS = List.of("raft", "removed-groups", "db", MARKER);
 
   private final Path root;
@@ -39,7 +42,7 @@ public final class StoppedNodeData {
   /**
    * Returns the reason if the node has marked its data as damaged.
    *
-   * @throws IOException if the marker cannot be read
+   * @throws IOException if {@code node.json} cannot be read
    */
   public Optional<String> recordedDamage() throws IOException {
     Path marker = root.resolve(MARKER);
@@ -92,7 +95,7 @@ public final class StoppedNodeData {
     LOG.info("moved the contents of {} to {}", root, target);
   }
 
-  /** Deletes all directories with this prefix, except one. */
+  /** Deletes the subdirectories whose names start with {@code prefix}, except {@code kept}. */
   public void forget(String prefix, String kept) throws IOException {
     for (Path directory : DurableFiles.list(root, prefix + "*")) {
       if (!directory.equals(root.resolve(kept))) {

@@ -77,7 +77,7 @@ public final class ConnectionWatchdog {
         member -> reconnect(server, member));
   }
 
-  /** Ratis replaces the connection to a member after it is told of a failure. */
+  /** Makes Ratis replace its connection to a member, by reporting a timeout on it. */
   private static void reconnect(RaftServer server, String member) {
     server
         .getServerRpc()
@@ -87,7 +87,10 @@ public final class ConnectionWatchdog {
             true);
   }
 
-  /** Call this about twice a second, on a thread that may wait for the resolver. */
+  /**
+   * Replaces the connections that are stuck or unresponsive. Call this about twice a second, on a
+   * thread that may block on DNS lookups.
+   */
   public void poll() {
     if (!polling.compareAndSet(false, true)) {
       return;

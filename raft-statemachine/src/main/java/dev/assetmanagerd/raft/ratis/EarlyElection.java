@@ -27,12 +27,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A firewall may refuse connections to a leader that is still running. So a follower first waits
  * until the lease has ended, whose length the leader states in each message. It begins with a
- * pre-vote, which members refuse while they hear the leader. Leaders that state no lease get the
- * whole timeout.
+ * pre-vote, which members refuse while they hear the leader. If the leader states no lease,
+ * followers wait for the normal election timeout.
  *
  * <p>Delete this class when Ratis starts an election on losing its connection to the leader.
  *
- * <p>Ratis's method is not public. If it is missing, the node does not start. Thread-safe.
+ * <p>Ratis's {@code changeToCandidate} is not public, so it is called by reflection. If it is
+ * missing, the node does not start. Thread-safe.
  */
 public final class EarlyElection {
   /** How often to call {@link #poll}. */
@@ -71,7 +72,7 @@ public final class EarlyElection {
     }
   }
 
-  /** Passes this instance to the transport. */
+  /** Adds this instance to the parameters from which Ratis creates its transport. */
   public Parameters addTo(Parameters parameters) {
     parameters.put(KEY, this, EarlyElection.class);
     return parameters;
@@ -151,7 +152,10 @@ public final class EarlyElection {
     }
   }
 
-  /** Spaces attempts further apart the longer the leader has been silent. */
+  /**
+   * Whether the last election attempt is too recent. The interval grows the longer the leader has
+   * been silent.
+   */
   private boolean isTooSoon(Heard heard) {
     long now = System.nanoTime();
     return now - attemptNanos < (now - heard.nanos()) / 5;

@@ -8,14 +8,15 @@ import org.apache.ratis.server.leader.FollowerInfo;
 /**
  * Marks a member as caught up in Ratis's leader.
  *
- * <p>Without it, a listener, a listener that becomes a voter, and a member whose sender was
+ * <p>Without it, a listener, a listener that becomes a voter, and a member whose log appender was
  * restarted count as "being added" for ever. While such a member is down, every change of the
  * members fails; and the leader ignores a higher term that it reports.
  *
- * <p>RATIS-2283 describes this for restarted senders. Delete this class when Ratis marks all
+ * <p>RATIS-2283 describes this for restarted appenders. Delete this class when Ratis marks all
  * members as caught up. {@code MembershipTest} tests it.
  *
- * <p>Ratis's method is not public. If it is missing, the node does not start.
+ * <p>Ratis's {@code catchUp} is not public, so it is called by reflection. If it is missing, the
+ * node does not start.
  */
 final class FollowerCaughtUpFlag {
   private static final String CLASS = "org.apache.ratis.server.impl.FollowerInfoImpl";
@@ -34,7 +35,10 @@ final class FollowerCaughtUpFlag {
     }
   }
 
-  /** Call this once a member of the configuration has accepted a message. */
+  /**
+   * Marks a member as caught up. Call this once it is in the Raft configuration and has accepted a
+   * message.
+   */
   void set(FollowerInfo member) {
     try {
       catchUp.invokeExact(member);

@@ -264,7 +264,7 @@ public final class LeadershipEvidence {
    * class in it. Ratis requires it and its constructor to be public.
    */
   public static final class Transport implements RpcType {
-    /** Called by Ratis, by name. */
+    /** Called by Ratis through reflection. */
     public Transport() {}
 
     @Override
@@ -295,7 +295,7 @@ public final class LeadershipEvidence {
     }
   }
 
-  /** Records requests and replies and passes them on. */
+  /** Wraps Ratis's leader state to record each append request to a follower, and its reply. */
   private record ObservedLeader(
       LeaderState leader,
       Follower observed,

@@ -22,7 +22,8 @@ final class ListenerElectionTimer {
   private static final String NAME = "-FollowerState";
 
   /**
-   * The thread may wait for the lock, which Ratis also holds while it writes a snapshot's chunks.
+   * How long to wait for the timer thread to end. It may be waiting for the server's lock, which
+   * Ratis also holds while it writes a snapshot's chunks.
    */
   private static final long TIMEOUT_MILLIS = TimeUnit.SECONDS.toMillis(10);
 

@@ -45,7 +45,7 @@ final class PeerProbe {
     }
   }
 
-  /** A Ratis server reports a refusal as an internal error. */
+  /** Whether a failure is a refusal sent by the member, which Ratis reports as gRPC INTERNAL. */
   private static boolean isAnswer(@Nullable Throwable failure) {
     return JavaUtils.unwrapCompletionException(failure) instanceof StatusRuntimeException refusal
         && refusal.getStatus().getCode() == Status.Code.INTERNAL;

@@ -65,9 +65,9 @@ public record RatisConfig(
     TimeDuration max = millis(electionTimeoutMax);
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, min);
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, max);
-    // A node uses these until its first change of role, even after it has heard a leader. Shorter
-    // ones would allow an election within a leader's lease. A node that is alone has nobody to wait
-    // for.
+    // A node uses the first-election timeouts until its role first changes, even after it has heard
+    // a leader. Shorter ones would allow an election within a leader's lease, so only a single-node
+    // cluster gets those.
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(
         properties, alone ? TimeDuration.valueOf(10, TimeUnit.MILLISECONDS) : min);
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(
@@ -81,9 +81,10 @@ public record RatisConfig(
     RaftServerConfigKeys.Rpc.setSlownessTimeout(properties, max);
     // A leader's lease relies on voters that refuse pre-votes while they hear it.
     RaftServerConfigKeys.LeaderElection.setPreVote(properties, true);
-    // Ratis uses this twice. A leader that lost its majority does not stand again for this long:
-    // the default of 10 s delays recovery if it has the longest log. And a leader steps down after
-    // a JVM pause of this length: less than max would depose one that its followers still wait for.
+    // This wait has two effects. A leader that lost its majority does not stand for election for
+    // this long, so the default of 10 s delays recovery if it has the longest log. A leader also
+    // steps down after a JVM pause of this length, so a value below the maximum election timeout
+    // would depose a leader that its followers still wait for.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, max);
     // A new member does not answer while it installs a snapshot.
     RaftServerConfigKeys.setStagingTimeout(properties, STAGING_TIMEOUT);
@@ -119,9 +120,9 @@ public record RatisConfig(
     RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf("64MB"));
     RaftServerConfigKeys.Log.setUnsafeFlushEnabled(properties, false);
     RaftServerConfigKeys.Log.setAsyncFlushEnabled(properties, false);
-    // Ratis's "compose" is off, because a follower that is still writing entries would take other
-    // entries at the same index for the same ones, and acknowledge what it does not have. Not
-    // reported; AcknowledgedEntriesTest reproduces it.
+    // With Ratis's "compose" option, a follower that is still writing entries would mistake
+    // different entries at the same index for duplicates, and acknowledge entries that it does not
+    // have. Not reported; AcknowledgedEntriesTest reproduces it.
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
         properties, SizeInBytes.valueOf(ENTRY_BYTES_MAX));
@@ -148,7 +149,8 @@ public record RatisConfig(
     RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(
         properties, SizeInBytes.valueOf("2MB"));
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, true);
-    // If a connection breaks during a snapshot, the leader notices after the product of these two.
+    // The leader notices a broken connection during a snapshot transfer after the element limit
+    // times the request timeout, here 10 s.
     GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(properties, 2);
     GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(
         properties, TimeDuration.valueOf(5, TimeUnit.SECONDS));

@@ -39,7 +39,7 @@ public final class RatisMetrics {
 
   private static final String NOT_ABOUT_PEER = "follower_append_entry_latency";
 
-  /** Counts of the gRPC service between members: {@code n1_package.Service_method_...}. */
+  /** Matches the names of gRPC call metrics, such as {@code n1_package.Service_method_...}. */
   private static final Pattern OF_SERVICE = Pattern.compile(".*\\.[A-Za-z]+Service_(.+)");
 
   /** Metrics of Ratis's watch requests, which this program does not use. */
@@ -81,7 +81,7 @@ public final class RatisMetrics {
     return List.copyOf(all.values());
   }
 
-  /** Null if the metric is not a number, or not needed. */
+  /** Converts a Ratis metric. Returns null if it is not numeric or not needed. */
   static @Nullable RatisMeasurement measurement(String group, String name, Metric metric) {
     if (name.contains(WATCH)) {
       return null;

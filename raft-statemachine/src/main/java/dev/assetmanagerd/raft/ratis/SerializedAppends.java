@@ -136,7 +136,8 @@ final class SerializedAppends {
     try {
       RaftServer.Division division = division(request);
       boolean durable = division.getRaftLog().getFlushIndex() >= reply.getMatchIndex();
-      // Read last, so that no later leader can have replaced the entries before the check above.
+      // Read the term last, to detect a newer leader that replaced the entries before the check
+      // above.
       long term = currentTerm(division);
       if (term > request.getLeaderTerm()) {
         answer.complete(reply.toBuilder().setResult(AppendResult.NOT_LEADER).setTerm(term).build());

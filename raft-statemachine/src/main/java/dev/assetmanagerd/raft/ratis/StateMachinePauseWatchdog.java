@@ -21,7 +21,10 @@ public final class StateMachinePauseWatchdog {
   /** The pause is reported after this many polls. It normally takes milliseconds. */
   static final int POLLS_MAX = 30;
 
-  /** Polls are counted instead of time, because a suspended process makes no progress either. */
+  /**
+   * The polling interval. The limit counts polls rather than time, so that suspending the process
+   * does not cause a false alarm.
+   */
   private static final long POLL_MILLIS = 1_000;
 
   private final ObjLongConsumer<Runnable> later;
@@ -41,7 +44,7 @@ public final class StateMachinePauseWatchdog {
     this.onStuck = onStuck;
   }
 
-  /** Call this when a pause begins. */
+  /** Starts watching a pause of the state machine that has just begun. */
   public void begin() {
     pollLater(pauses.incrementAndGet(), 1);
   }

@@ -57,7 +57,7 @@ final class StuckConnections {
     this(TABLES);
   }
 
-  /** For tests. */
+  /** For tests: reads these files instead of those in {@code /proc/net}. */
   StuckConnections(List<Path> tables) {
     this.tables = tables;
   }
@@ -93,7 +93,10 @@ final class StuckConnections {
         || (state.equals(SYN_SENT) && repeated >= REPETITIONS_OF_SYN);
   }
 
-  /** The kernel prints an address as words of four bytes in the machine's byte order. */
+  /**
+   * Parses a socket address from {@code /proc/net/tcp}, where the IP address consists of
+   * hexadecimal four-byte words in the machine's byte order.
+   */
   private static InetSocketAddress address(String hex) {
     int colon = hex.indexOf(':');
     ByteBuffer words = ByteBuffer.allocate(colon / 2);

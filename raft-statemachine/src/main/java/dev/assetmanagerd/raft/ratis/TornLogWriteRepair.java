@@ -50,7 +50,7 @@ public final class TornLogWriteRepair {
     }
   }
 
-  /** Reads at most as much as one entry can have. */
+  /** Reads from offset {@code at}, enough to cover the largest possible entry. */
   private static byte[] read(FileChannel file, long at) throws IOException {
     long bytes = Math.min(file.size() - at, RatisConfig.ENTRY_BYTES_MAX + 2L * SECTOR);
     ByteBuffer tail = ByteBuffer.allocate((int) bytes);

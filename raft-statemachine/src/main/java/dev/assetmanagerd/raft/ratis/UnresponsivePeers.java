@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  * <p>Thread-safe.
  */
 final class UnresponsivePeers {
-  /** Longer than a member under load takes to answer. */
+  /** How long a member may ignore probes. Even a member under load answers sooner. */
   static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final Function<String, CompletableFuture<Boolean>> probe;
@@ -41,8 +41,8 @@ final class UnresponsivePeers {
   }
 
   /**
-   * Asks the silent members, without waiting for them. Returns those that have not answered for
-   * {@link #TIMEOUT}; each is returned again after the same time.
+   * Probes the silent members without waiting for replies. Returns those that have not answered for
+   * {@link #TIMEOUT}, and restarts their timeouts.
    *
    * @param silent ids of members
    */

@@ -42,7 +42,7 @@ public record AuditEventDefinition<C>(@Nullable Function<C, List<String>> named,
     return new AuditEventDefinition<>(null, (command, outcome) -> null);
   }
 
-  /** Takes the event of a successful command from its outcome. */
+  /** Returns a copy that uses {@code done} to build the event of a successful command. */
   public AuditEventDefinition<C> onSuccess(Done<C> done) {
     return new AuditEventDefinition<>(named, done);
   }
@@ -67,7 +67,7 @@ public record AuditEventDefinition<C>(@Nullable Function<C, List<String>> named,
     return ids.isEmpty() ? null : event(ids);
   }
 
-  /** Prepends {@code id} to the list, unless it is empty. */
+  /** Prepends {@code id} to the list, unless {@code id} is empty. */
   public static List<String> idAnd(String id, List<String> more) {
     return id.isEmpty() ? more : Stream.concat(Stream.of(id), more.stream()).toList();
   }

@@ -14,7 +14,7 @@ public record AuditPolicy(long retentionMillis, long maxEvents) {
 
   private static final String FIND = "SELECT retention_millis, max_events FROM audit_policy";
 
-  /** The policy of a registry at level 3 or above. */
+  /** Reads the stored policy. Requires format level 3 or above. */
   public static AuditPolicy read(Sql sql) {
     return sql.first(FIND, row -> new AuditPolicy(row.integer(1), row.integer(2)))
         .orElse(EVERYTHING);

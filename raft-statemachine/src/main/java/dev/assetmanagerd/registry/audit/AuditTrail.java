@@ -37,14 +37,14 @@ public final class AuditTrail {
 
   public static final long SLACK_MILLIS = 1000;
 
-  /** The tail moves to the table when it reaches this size, or the age below. */
+  /** The recent events (the tail) move to the table at this size, or at the age below. */
   private static final int TAIL_BYTES_MAX = 2048;
 
   public static final long TAIL_MILLIS_MAX = 60_000;
 
   /**
-   * Approximate number of events that one log entry deletes. It is higher than the number that an
-   * entry can add.
+   * Roughly the most events that are pruned per log entry. It exceeds the number that an entry can
+   * add, so that pruning keeps up.
    */
   private static final int PRUNED_MAX = 2048;
 
@@ -69,7 +69,7 @@ public final class AuditTrail {
   /** The events of the log entry that is being applied. */
   private AuditedEntry.Builder events = AuditedEntry.newBuilder();
 
-  /** An encoded {@link AuditedEntries}. */
+  /** The recent events not yet moved to the table, as an encoded {@link AuditedEntries}. */
   private final ByteArrayOutputStream tail = new ByteArrayOutputStream();
 
   private int tailEvents;
@@ -93,8 +93,8 @@ public final class AuditTrail {
   }
 
   /**
-   * Reads the state from the database: at the start, after a rollback, and after the level was
-   * raised.
+   * Reads the state from the database: at the start, after a rollback, and after the format level
+   * was raised.
    */
   public void reload(int formatLevel) {
     present = FormatFeature.AUDIT.isIn(formatLevel);
@@ -202,7 +202,10 @@ public final class AuditTrail {
     tailSaved = false;
   }
 
-  /** The tail to write at the end of a transaction; null if it has not changed. */
+  /**
+   * Returns the encoded recent events for the caller to write at the end of a transaction, and
+   * marks them as saved. Null if they have not changed.
+   */
   public byte @Nullable [] unsavedTail() {
     if (tailSaved) {
       return null;
@@ -232,7 +235,7 @@ public final class AuditTrail {
     sql.updateOne(SET, command.getRetentionMillis(), command.getMaxEvents());
     policy = new AuditPolicy(command.getRetentionMillis(), command.getMaxEvents());
     if (!policy.records()) {
-      // No limit, because SQLite frees whole pages without reading them.
+      // Deleting all rows at once is cheap, because SQLite frees whole pages without reading them.
       sql.update("DELETE FROM audit_entries");
       events.clear();
       clearTail();

@@ -191,8 +191,8 @@ final class AssetHandler {
   }
 
   /**
-   * Completing an upload again returns its asset. The bytes stored for the second attempt are not
-   * needed.
+   * Answers the repeated completion of an upload with the existing asset, and releases the blob
+   * reservation of the second attempt.
    */
   private Outcome completedBefore(RegisterAsset command, String assetId) {
     Optional<Asset> asset = AssetRows.find(sql, assetId).map(Asset.Builder::build);
@@ -334,7 +334,7 @@ final class AssetHandler {
     return registered(used(healed(holder, wanted, liveReservation, time), time), true);
   }
 
-  /** Registering an existing asset counts as use. */
+  /** Updates an available asset's time of last use, because registering it again counts as use. */
   private Asset used(Asset asset, EntryContext time) {
     if (!time.has(FormatFeature.ASSET_USE)
         || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {

@@ -56,8 +56,9 @@ public final class BackupHandler {
           + " WHERE state IN (1, 2) AND expires_at <= ? ORDER BY number LIMIT ?";
 
   /**
-   * state has the numbers of the protocol: 1 PENDING, 2 COMPLETE, 3 FORGETTING. expires_at is on
-   * the cluster clock; begun_at and completed_at are Unix seconds.
+   * The tables for backups. {@code state} is 1 for PENDING, 2 for COMPLETE and 3 for FORGETTING.
+   * {@code expires_at} is in cluster time; {@code begun_at} and {@code completed_at} are Unix
+   * seconds.
    *
    * <p>kept_blobs has the blobs without an asset that a backup may need. last_backup is the number
    * of the latest such backup: later ones began when no asset had the blob. If an asset uses the
@@ -191,7 +192,10 @@ public final class BackupHandler {
     return null;
   }
 
-  /** Completing again changes nothing. A backup with a retention of zero is removed at once. */
+  /**
+   * Marks a backup as complete; repeating this changes nothing. A backup with neither a location
+   * nor a retention period is removed from the catalogue at once.
+   */
   Outcome complete(CompleteBackup command, EntryContext time) {
     Optional<Backup> found = rows.find(command.getBackupId());
     if (found.isEmpty() || found.get().getState() == Backup.State.STATE_FORGETTING) {

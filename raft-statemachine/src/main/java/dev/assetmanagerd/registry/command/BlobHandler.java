@@ -38,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class BlobHandler {
   /**
-   * Finds an asset of a given status with these bytes, at the location made of their checksum.
-   * Skips locations with a tombstone: if a file appears at the location of a deleted blob, its
-   * content is unknown.
+   * Finds the checksum-derived location of an asset with the given status and content. Skips
+   * locations with a tombstone (the record of a blob's deletion), because a file that reappears
+   * there has unknown content.
    */
   private static final String STORED =
       """
@@ -129,7 +129,10 @@ final class BlobHandler {
     this.counters = context.counters();
   }
 
-  /** Reserving again with the same id extends a reservation that has not expired. */
+  /**
+   * Reserves a blob location for an upload. Repeating the command with the same id extends the
+   * reservation, unless it has expired.
+   */
   Outcome reserve(ReserveBlob command, EntryContext time) {
     Outcome malformed = malformed(command, time.formatLevel());
     if (malformed != null) {
@@ -346,8 +349,9 @@ final class BlobHandler {
   }
 
   /**
-   * Returns the location after the last condemned one. Numbers only increase while a tombstone for
-   * these bytes exists, so concurrent uploads of the same bytes get the same location.
+   * Returns the location whose numeric suffix follows that of the last blob with this content that
+   * was marked for deletion. The suffix depends only on remembered deletions, so concurrent uploads
+   * of the same content get the same location.
    */
   private String nextName(ReserveBlob command, EntryContext time) {
     long last =

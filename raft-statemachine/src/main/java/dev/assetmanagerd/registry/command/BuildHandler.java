@@ -77,8 +77,8 @@ final class BuildHandler {
   }
 
   /**
-   * Searches for the asset while the command is applied. So of several concurrent requests, one
-   * creates the build, and the others join it.
+   * Creates a build, unless a matching asset or build exists. This is checked while the command is
+   * applied, so concurrent requests share one build.
    */
   Outcome request(RequestBuild command, EntryContext time) {
     Outcome malformed = malformed(command);
@@ -185,9 +185,10 @@ final class BuildHandler {
   }
 
   /**
-   * Whether an existing build answers a new request: it is running; it failed and may not be
-   * retried yet; or it is complete and its asset still exists as it was built. In the last case the
-   * query does not find the asset, and another build would not change that.
+   * Whether a new request gets this existing build instead of a new one. That is so if the build is
+   * unfinished, has failed and may not be retried yet, or has produced an asset that is still
+   * available and unchanged. In the last case the request's query does not match the asset, but
+   * building again would not help.
    */
   private boolean isAnswer(Build build, EntryContext time) {
     return switch (build.getState()) {
@@ -199,7 +200,7 @@ final class BuildHandler {
     };
   }
 
-  /** False if somebody has changed the labels of the result, or a later asset has its id. */
+  /** Whether the build's asset is unchanged: not relabelled, and not replaced under the same id. */
   private boolean isAsBuilt(Build build, EntryContext time) {
     return LabelRows.revision(sql, build.getAssetId(), time.formatLevel()) == 0
         && AssetRows.find(sql, build.getAssetId()).orElseThrow().getCreatedAt()
@@ -227,7 +228,10 @@ final class BuildHandler {
         .build();
   }
 
-  /** If two builds shared an id, the result of the first would complete both. */
+  /**
+   * Chooses the id of the build's asset. Replaces a suggested id that another build uses, because
+   * the first result would otherwise complete both builds.
+   */
   private String resultId(RequestBuild command, EntryContext time) {
     return time.has(FormatFeature.DISTINCT_BUILD_RESULTS)
             && command.getPull().isEmpty()

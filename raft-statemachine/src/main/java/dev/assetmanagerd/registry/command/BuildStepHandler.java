@@ -160,8 +160,8 @@ final class BuildStepHandler {
   }
 
   /**
-   * Keeps builderd's id, because the result of an abandoned attempt may still arrive and is
-   * recognized by it.
+   * Returns the build to the WANTED state for another attempt. Keeps builderd's build id, which
+   * identifies the abandoned attempt's result if that still arrives.
    */
   private static Build retried(Build.Builder build, AdvanceBuild.Retry retry, EntryContext time) {
     return build

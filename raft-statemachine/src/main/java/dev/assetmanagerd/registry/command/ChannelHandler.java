@@ -46,7 +46,10 @@ public final class ChannelHandler {
   private static final Outcome DELETED =
       Outcome.newBuilder().setChannelDeleted(ChannelDeleted.getDefaultInstance()).build();
 
-  /** The BLOB columns hold Protobuf messages. For role, see {@link ChannelRows.Role}. */
+  /**
+   * The tables for channels. BLOB columns hold Protobuf messages, and the {@code role} column holds
+   * a {@link ChannelRows.Role}.
+   */
   private static final List<TableDefinition> TABLES =
       List.of(
           table(

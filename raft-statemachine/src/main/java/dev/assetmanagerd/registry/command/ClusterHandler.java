@@ -36,10 +36,11 @@ final class ClusterHandler {
       "INSERT INTO noted_members (id) VALUES (?) ON CONFLICT (id) DO NOTHING";
 
   /**
-   * Every change writes to the audit trail, and reads are rare. So it has no index, and events are
-   * stored as encoded {@code AuditedEntries}: the latest in progress.audit_tail, older ones several
-   * in a row of audit_entries. Events have consecutive numbers; last_event and clock_millis belong
-   * to the last one of a row. audit_policy is empty until a leader has written its configuration.
+   * The tables for recorded members and the audit trail. The trail is written often and read
+   * rarely, so it has no index. Events are stored as encoded {@code AuditedEntries}: the latest in
+   * progress.audit_tail, and older ones in audit_entries, several per row. Events have consecutive
+   * numbers; last_event and clock_millis describe a row's last event. audit_policy is empty until a
+   * leader has written its configuration.
    */
   private static final List<TableDefinition> TABLES =
       List.of(

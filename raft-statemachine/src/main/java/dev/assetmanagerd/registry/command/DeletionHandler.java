@@ -92,9 +92,9 @@ final class DeletionHandler {
    * Marks assets for deletion, deciding on each separately. Expired leases do not protect an asset,
    * and are ended here.
    *
-   * <p>A blob is condemned with its last asset, unless a backup may need it or an upload has
-   * reserved it. If that upload fails, the sweep finds the blob. For an asset at an HTTP address,
-   * only the record is deleted.
+   * <p>A blob is marked for deletion ("condemned") with its last asset, unless a backup may need it
+   * or an upload has reserved it. If that upload fails, the sweep finds the blob. For an asset at
+   * an HTTP address, only the record is deleted.
    */
   Outcome mark(MarkDeleting command, EntryContext time) {
     if (command.getUndeleteMillis() < 0) {
@@ -111,8 +111,8 @@ final class DeletionHandler {
         marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
         continue;
       }
-      // Garbage collection keeps what deleted sets need for an undelete. An explicit deletion does
-      // not.
+      // Garbage collection keeps an asset restorable as long as a deleted set that contains it can
+      // be undeleted. An explicit deletion does not.
       boolean collected = command.getReason() == MarkDeleting.Reason.REASON_GARBAGE;
       mark(id, collected ? sparingDeletedSets(id, command, time) : command, time, marked);
     }
@@ -208,7 +208,8 @@ final class DeletionHandler {
     new DeletedPathChecksums(sql, time.formatLevel()).add(asset);
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
         && time.has(FormatFeature.REPEATED_IMPORTS)) {
-      // It may have been idle only because the hosts were still using the old daemon.
+      // Allow the asset to be imported again. It may have been idle only because the hosts were
+      // still using the single-node daemon that it came from.
       new ImportRows(sql).forgetAsset(id);
     }
     boolean freed =

@@ -202,8 +202,8 @@ final class ErasureHandler {
   }
 
   /**
-   * Whether all of the VM's saves predate the erasure. Revisions cannot decide this, because a
-   * rolled-back registry erases at a lower revision than an earlier backup has.
+   * Whether all of the VM's saves predate the erasure. Compares times, not revisions, because an
+   * erasure made after a registry rollback can have a lower revision than older saves in a backup.
    */
   private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryContext time) {
     String name = erasure.getName();
@@ -225,7 +225,10 @@ final class ErasureHandler {
     }
   }
 
-  /** Returns false if another set or asset needs the blob. */
+  /**
+   * Deletes the save files that use a blob, and marks the blob for deletion. Returns false, and
+   * keeps the blob, if another set or asset needs it.
+   */
   @CanIgnoreReturnValue
   private boolean eraseUnlessNeeded(int backend, String location, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);

@@ -10,7 +10,7 @@ import java.util.function.ObjIntConsumer;
 /**
  * The dependencies that all command handlers share. Handlers keep no state of their own.
  *
- * @param raiseLevel migrates the registry to a level, for the commands that follow
+ * @param raiseLevel migrates the registry to a format level, for the commands that follow
  */
 public record HandlerContext(
     Sql sql,

@@ -125,7 +125,7 @@ final class ImportHandler {
     return stamped.build();
   }
 
-  /** Importing a lease does not count as use, because the lease is old. */
+  /** Imports leases. This does not count as a use of their assets, because the leases are old. */
   Outcome importLeases(ImportLeases command, EntryContext time) {
     Imported.Builder imported = Imported.newBuilder();
     for (ImportLeases.Item item : command.getItemsList()) {

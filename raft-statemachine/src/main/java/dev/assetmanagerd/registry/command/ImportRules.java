@@ -21,8 +21,8 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Decides on each asset and lease of a single-node daemon. It only reads, so dry runs use the same
- * rules.
+ * Decides whether to import each asset and lease of a single-node daemon. It writes nothing, so dry
+ * runs use the same rules.
  */
 final class ImportRules {
 
@@ -61,9 +61,9 @@ final class ImportRules {
           Reason.REASON_BEING_DELETED,
           "the cluster has deleted the asset of this id during the import");
     }
-    // A deleted file may have been copied into the store again. In case it was deleted after the
-    // node had
-    // found it, the node checks it once more after the import.
+    // Newer format levels accept the location of a deleted blob, because the file may have been
+    // copied into the store again. The node checks the file once more after the import, in case it
+    // was deleted in between.
     if (FormatFeature.REPEATED_IMPORTS.isIn(formatLevel)
         ? blobs.condemned(asset.getBackendValue(), asset.getLocation())
         : blobs.tombstone(asset.getBackendValue(), asset.getLocation(), clockMillis)) {
@@ -136,8 +136,8 @@ final class ImportRules {
   }
 
   /**
-   * Ignores the end of the lease, because the cluster may have renewed it or moved it into a
-   * session.
+   * Whether an existing lease is the one being imported. Ignores the expiry time, because the
+   * cluster may have renewed the lease or moved it into a session.
    */
   private static boolean isSame(LeaseRow held, ImportedLease lease) {
     return held.assetId().equals(lease.getAssetId())
@@ -174,9 +174,9 @@ final class ImportRules {
   }
 
   /**
-   * If the command has an idempotency key, all replicas store the message, see {@code
-   * IdempotentOutcomes}. So the texts here and in {@link AssetFields#malformed} may only change
-   * with the format level.
+   * Builds an item's result. Replicas store its message if the command has an idempotency key (see
+   * {@code IdempotentOutcomes}), so the messages here and in {@link AssetFields#malformed} may
+   * change only with a new format level.
    */
   private static ImportResult result(Verdict verdict, Reason reason, String message) {
     return ImportResult.newBuilder()

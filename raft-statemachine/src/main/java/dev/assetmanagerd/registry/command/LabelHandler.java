@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /** Changes the labels of several assets at once. */
 public final class LabelHandler {
 
-  /** An asset without a row has revision 0. */
+  /** The table that counts each asset's label changes. An asset without a row has revision 0. */
   private static final List<TableDefinition> TABLES =
       List.of(
           table(
@@ -72,7 +72,7 @@ public final class LabelHandler {
     this.changes = context.changes();
   }
 
-  /** The asset with its labels edited. Expectations are not checked. */
+  /** Returns the asset with the edit applied, without checking the expected revision or labels. */
   public static Asset edited(Asset asset, Edit edit) {
     Asset.Builder after = asset.toBuilder();
     edit.getRemoveList().forEach(after::removeLabels);

@@ -83,7 +83,9 @@ final class LeaseReleaseHandler {
     this.changes = context.changes();
   }
 
-  /** Releasing a lease again succeeds for a while, even if its asset was deleted. */
+  /**
+   * Releases a lease. Repeating the release succeeds for a while, even if the asset was deleted.
+   */
   Outcome releaseOne(ReleaseAsset command, EntryContext time) {
     String id = command.getLeaseId();
     Optional<String> assetId = sql.first(ASSET_OF_LEASE, row -> row.text(1), id);
@@ -172,10 +174,7 @@ final class LeaseReleaseHandler {
     return null;
   }
 
-  /**
-   * Ends expired leases and sessions, the oldest first; leases come before sessions of the same
-   * time.
-   */
+  /** Ends expired leases and sessions in order of expiry. On a tie, leases come first. */
   Outcome expire(ExpireLeases command, EntryContext time) {
     int limit = command.getLimit();
     if (limit <= 0) {
@@ -206,7 +205,7 @@ final class LeaseReleaseHandler {
             DUE_LEASES, row -> new Due(row.integer(1), row.text(2), row.text(3)), clock, limit);
     List<Due> sessions =
         sql.list(DUE_SESSIONS, row -> new Due(row.integer(1), row.text(2), null), clock, limit);
-    // A stable sort, so that leases stay before sessions of the same time.
+    // The sort is stable, so leases stay before sessions that expire at the same time.
     return Stream.concat(leases.stream(), sessions.stream())
         .sorted(Comparator.comparingLong(Due::expiresAt))
         .toList();

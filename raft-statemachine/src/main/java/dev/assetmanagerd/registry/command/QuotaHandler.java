@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 /** Sets and deletes quotas, and reserves quota for uploads. */
 public final class QuotaHandler {
   /**
-   * Every new asset is checked against all quotas for prefixes of callers' names, so there must not
-   * be many.
+   * Limits the number of quotas, because each new asset is checked against every quota that matches
+   * callers by prefix.
    */
   public static final int QUOTAS_MAX = 1_000;
 
@@ -68,8 +68,8 @@ public final class QuotaHandler {
    * used_assets count the assets that are not DELETING. An upload has one reservation for each
    * quota that counts it; expires_at is on the cluster clock.
    *
-   * <p>Assets of imports and automatic builds have no owner. Neither have assets from before level
-   * 3.
+   * <p>Assets of imports and automatic builds have no owner. Neither have assets from before format
+   * level 3.
    */
   private static final List<TableDefinition> TABLES =
       List.of(
@@ -161,7 +161,7 @@ public final class QuotaHandler {
     this.book = new QuotaAccounting(sql);
   }
 
-  /** Existing assets are counted once, when the quota is created. */
+  /** Creates a quota or changes its limits. Existing assets are counted only on creation. */
   Outcome set(SetQuota command, EntryContext time) {
     Outcome malformed = malformed(command.getSubject());
     if (malformed != null) {
@@ -224,7 +224,7 @@ public final class QuotaHandler {
         .orElseThrow();
   }
 
-  /** Deletes the quota's reservations as well. */
+  /** Deletes a quota and its reservations. */
   Outcome delete(DeleteQuota command) {
     Outcome malformed = malformed(command.getSubject());
     if (malformed != null) {

@@ -37,7 +37,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Tracks the store's owner and which recovery records are written, and rebuilds VMs from them. */
+/**
+ * Tracks which cluster owns the store and which recovery records have been written, and rebuilds
+ * VMs from those records.
+ */
 final class RecoveryHandler {
   static final RegistryFeature<RecoveryHandler> FEATURE =
       new RegistryFeature<>(
@@ -221,7 +224,8 @@ final class RecoveryHandler {
       holder = AssetRows.find(sql, id);
     }
     boolean there = asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR;
-    // A restored registry may have condemned the blob, or know it under an earlier location.
+    // A restored registry may have marked the blob for deletion, or have an outdated location for
+    // it.
     sql.update(
         "DELETE FROM blob_tombstones WHERE location = ? AND backend = ?",
         asset.getLocation(),

@@ -56,7 +56,7 @@ public final class RegistryFeatures {
 
   private RegistryFeatures() {}
 
-  /** Returns null if this program does not know the kind of the command. */
+  /** Returns a command's type; null if this program does not know it. */
   public static @Nullable CommandType<?, ?> typeOf(Command command) {
     return COMMANDS.get(command.getKindCase().getNumber());
   }

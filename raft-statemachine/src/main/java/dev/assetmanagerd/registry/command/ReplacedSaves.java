@@ -15,8 +15,8 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Adds replaced saves to a recovery record. A replica of the store gets small objects first, so it
- * may have the newest record, but only the blobs of a save that the VM no longer keeps.
+ * Adds replaced saves to a recovery record as fallbacks. Store replication copies small objects
+ * first, so a replica may have the newest record but only the blobs of an older, replaced save.
  */
 public record ReplacedSaves(ReadContext context) {
   private static final int MAX_CONSIDERED = 256;
@@ -65,7 +65,10 @@ public record ReplacedSaves(ReadContext context) {
     return all;
   }
 
-  /** Excludes saves that somebody has deleted, and those of an earlier VM with the same name. */
+  /**
+   * Whether a save of this VM expired or was replaced. False for saves that were deleted
+   * explicitly, and for those of an earlier VM with the same name.
+   */
   private static boolean wasReplaced(DeletedRecord save, VmNote vm) {
     return (save.getDeletedAt() == 0 || save.getCollected())
         && save.getSnapshot().getVm().equals(vm.getName())

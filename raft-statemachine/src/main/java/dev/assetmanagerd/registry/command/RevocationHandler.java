@@ -74,7 +74,8 @@ public final class RevocationHandler {
     Revocations old = all(sql);
     RevokeRequest request = command.getRequest();
     Map<String, Revocation> entries = new TreeMap<>();
-    // A recovery merges both lists, so that no revoked certificate becomes valid again.
+    // Merge the current list with any recovered one, so that no revoked certificate becomes valid
+    // again.
     Stream.concat(old.getEntriesList().stream(), command.getRecovered().getEntriesList().stream())
         .filter(entry -> entry.getExpiresAt() == 0 || entry.getExpiresAt() >= time.wallSeconds())
         .forEach(entry -> entries.putIfAbsent(entry.getSubject(), entry));

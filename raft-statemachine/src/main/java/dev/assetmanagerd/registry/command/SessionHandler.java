@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * leases. An expired session is treated as missing, even if no command has ended it.
  */
 public final class SessionHandler {
-  /** Limits the cost of ending a session, which happens in one command. */
+  /** The most leases in one session. Limits the cost of ending it, which takes a single command. */
   public static final int LEASES_MAX = 16_384;
 
   private static final String INSERT =
@@ -129,7 +129,8 @@ public final class SessionHandler {
 
   private Outcome keep(SessionRow session, long ttlMillis, long graceMillis, EntryContext time) {
     long clock = time.clockMillis();
-    // Times that were valid when the session was opened may now exceed the clock's maximum.
+    // A TTL and grace period that were valid when the session was opened could overflow cluster
+    // time now.
     long expiresAt = clock + Math.min(ttlMillis + graceMillis, Long.MAX_VALUE - clock);
     sql.updateOne(KEEP, ttlMillis, graceMillis, expiresAt, session.id());
     return kept(

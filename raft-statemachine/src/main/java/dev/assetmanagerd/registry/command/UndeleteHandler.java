@@ -47,7 +47,8 @@ import java.util.Optional;
 final class UndeleteHandler {
 
   /**
-   * record holds a {@link DeletedRecord}; the other columns and the labels are copies for queries.
+   * The tables for deleted assets. The {@code record} column holds a {@link DeletedRecord}; the
+   * asset's fields and labels are duplicated outside it so that queries can use them.
    */
   private static final List<TableDefinition> TABLES =
       List.of(
@@ -241,7 +242,9 @@ final class UndeleteHandler {
     return Outcome.newBuilder().setDeletedPurged(purged).build();
   }
 
-  /** Purges all deletions of an id. Returns whether one of them could have been undeleted. */
+  /**
+   * Purges all deleted assets with this id. Returns whether any could still have been undeleted.
+   */
   boolean purgeAllOf(String id, EntryContext time) {
     DeletedAssetRows rows = new DeletedAssetRows(sql, time);
     boolean any = rows.deletion(id, 0).isPresent();

@@ -42,7 +42,7 @@ public final class UploadHandler {
   /** Maximum number of parts of an upload. */
   public static final int PARTS_MAX = 10_000;
 
-  /** The same limit as for the labels and names of an asset. */
+  /** Maximum size of an upload's metadata; the same as for an asset's labels and names. */
   static final int METADATA_BYTES_MAX = 512 << 10;
 
   /** Limits the saved hash state of an upload. Real states are several times smaller. */

@@ -181,7 +181,10 @@ final class VmHandler {
         .setMonitor(edit.hasMonitor() ? edit.getMonitor() : options.getMonitor());
   }
 
-  /** Removes the checkpoints, and returns the record with its new options. */
+  /**
+   * Removes the checkpoints that the edit lists, and returns the VM's record with the edited
+   * options and host.
+   */
   static VmRecord.Builder edited(VmRows vms, String name, EditVm edit) {
     VmRecord vm = vms.get(name);
     SaveRows snapshots = vms.snapshots();

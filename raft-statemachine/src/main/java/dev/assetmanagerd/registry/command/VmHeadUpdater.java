@@ -75,7 +75,10 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
     vms.renew(name, vm);
   }
 
-  /** Records a save's image. A save from the VM's owner inherits it from the previous head. */
+  /**
+   * Returns the save's record with its image set. A save from the VM's owner inherits the image of
+   * the previous head.
+   */
   private SnapshotRecord withImage(SaveRows snapshots, RegisterSet command) {
     SnapshotRecord.Builder snapshot =
         command.getSnapshot().toBuilder().setImage(command.getHead().getImage());
@@ -95,7 +98,10 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
         .addAllLast(vms.snapshots().names(id));
   }
 
-  /** A fork remembers the other VM's name, because the save that it starts from will expire. */
+  /**
+   * Returns what a new VM was created from: the source asset's id or, for a fork, the source VM's
+   * name, because the forked save will expire.
+   */
   private static String origin(VmRows vms, String source) {
     String other = vms.snapshots().find(source).map(SnapshotRecord::getVm).orElse("");
     return other.isEmpty() ? source : "vm:" + other;

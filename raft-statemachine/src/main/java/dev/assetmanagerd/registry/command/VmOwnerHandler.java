@@ -180,7 +180,8 @@ final class VmOwnerHandler {
 
   private static void release(VmRows vms, HostState state) {
     String name = state.getName();
-    // Without a tombstone, a late copy of the claim could own a VM that is created meanwhile.
+    // Record the ended claim even for an unknown VM. Otherwise a delayed duplicate of the claim
+    // could take ownership of a VM that is later created under this name.
     VmRecord.Builder vm =
         vms.find(name)
             .map(VmRecord::toBuilder)
@@ -263,7 +264,7 @@ final class VmOwnerHandler {
       vm.getPendingBuilderList().forEach(reported -> reported.getSaveBuilder().setLost(true));
       vms.renew(name, vm);
     } else {
-      // A host that never returns cannot take its lost saves off the list.
+      // Clear the list of lost saves, because their host may never return to do so.
       vms.put(name, old.toBuilder().clearPending());
     }
     return VmHandler.about(vms, name, VmHandler.changed(givenUp(old)));

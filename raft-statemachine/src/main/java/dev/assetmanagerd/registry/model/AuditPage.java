@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record AuditPage(List<Entry> events, @Nullable Long next) {
   /**
-   * An event.
+   * An audit event with its position in the trail.
    *
    * @param number increases with every event
    */

@@ -5,23 +5,26 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A location made of the checksum of its bytes: {@code ab/abcd…}. If a blob was deleted and the
- * same bytes come again, they get {@code ab/abcd….2}, {@code .3} and so on.
+ * A blob location derived from the content's checksum: {@code ab/abcd…}. If a blob was deleted and
+ * the same content is uploaded again, it gets {@code ab/abcd….2}, {@code .3} and so on.
  *
  * @param checksum lower-case hexadecimal SHA-256
  * @param number 1 for the name without a number
  */
 public record BlobName(String checksum, long number) {
-  /** The highest number in a location. */
+  /** The highest numeric suffix of a location. */
   public static final long MAX_NUMBER = 999_999_999;
 
   /**
-   * A unique location has this number plus the second of the cluster clock at which it was chosen.
-   * {@code Sha256} in the module storage knows the same range.
+   * The first suffix of unique locations, which are never reused. Their suffix is this number plus
+   * the cluster time in seconds. {@code Sha256} in the storage module uses the same range.
    */
   public static final long FIRST_UNIQUE = 100_000_000;
 
-  /** The end of the range, reached after 25 years. Later blobs get ordinary locations. */
+  /**
+   * The exclusive end of the unique suffixes, reached after 25 years of cluster time. Later blobs
+   * get ordinary locations.
+   */
   public static final long END_OF_UNIQUE = 900_000_000;
 
   private static final Pattern CHECKSUM = Pattern.compile("[0-9a-f]{64}");
