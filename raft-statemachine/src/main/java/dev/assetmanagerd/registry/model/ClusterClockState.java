@@ -17,9 +17,9 @@ import dev.assetmanagerd.log.v1.LogEntry;
  */
 public record ClusterClockState(long millis, long term, long reading) {
   /**
-   * The clock after an entry. The reading of an older term does not advance it.
+   * Returns the clock after applying an entry. An entry from an older term does not advance it.
    *
-   * @throws RegistryException if no leader could have made the reading
+   * @throws RegistryException if the term or reading is invalid, or the clock would overflow
    */
   public ClusterClockState after(LogEntry entry) {
     long entryTerm = entry.getTerm();

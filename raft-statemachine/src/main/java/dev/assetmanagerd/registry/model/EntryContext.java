@@ -7,8 +7,8 @@ package dev.assetmanagerd.registry.model;
  * @param wallSeconds the leader's wall clock in Unix seconds, for display
  * @param clockMillis the cluster clock, advanced by this entry
  * @param term the term of the entry's leader
- * @param formatLevel the registry's level before the command. If a newer program changes the effect
- *     of an existing command, it must do so only from a new level on, as in {@code
+ * @param formatLevel the registry's format level before the command. If a newer program changes the
+ *     effect of an existing command, it must do so only from a new level on, as in {@code
  *     time.has(QUOTAS)}
  * @param caller empty for a node's own commands
  * @param confinedTo if not empty, the command may change only this host's leases

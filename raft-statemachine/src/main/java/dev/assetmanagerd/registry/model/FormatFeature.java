@@ -4,13 +4,14 @@ package dev.assetmanagerd.registry.model;
  * The features that each format level introduces. A new command, table or rule gets a constant
  * here.
  *
- * <p>Add constants only at the end, because the state hash reads the tables in this order.
+ * <p>Add constants only at the end, because the state hash, which nodes use to compare their
+ * registries, reads the tables in this order.
  */
 public enum FormatFeature {
   /** Assets, leases, sessions, blobs, builds and uploads. */
   BASE(2),
 
-  /** Raising the level, comparing replicas, and events of changes to the cluster. */
+  /** Commands that raise the format level, compare replicas, and record changes to the cluster. */
   CLUSTER_COMMANDS(3),
   IMPORTS(3),
   BACKUPS(3),
@@ -20,7 +21,7 @@ public enum FormatFeature {
   /** The audit trail, and the origin of commands. */
   AUDIT(3),
   QUOTAS(3),
-  /** Limits on the size of an asset, and on the labels in one outcome. */
+  /** Limits on the size of an asset, and on the labels returned with a batch of new leases. */
   SIZE_LIMITS(3),
   /**
    * A deletion that found nothing is not stored under its idempotency key, so a retry runs again.
@@ -37,7 +38,10 @@ public enum FormatFeature {
   SIGNATURE_LISTS(5),
   /** A build's result that has lost its labels is built again. */
   REBUILD_AFTER_RELABEL(5),
-  /** Channels remember which hosts to keep warm, and can wait for a share of them. */
+  /**
+   * Channels remember which hosts should prefetch their target, and a move can wait for a
+   * percentage of those hosts.
+   */
   WARM_HOSTS(5),
   /** Pulls, and the metadata of images that the leader has built. */
   PULLS(5),
@@ -45,7 +49,9 @@ public enum FormatFeature {
   SEARCH(5),
   /** Deleted assets record which garbage collection run deleted them. */
   COLLECTIONS(5),
-  /** Pulls can add an init, and warm the hosts before they move a channel. */
+  /**
+   * Pulls can add an init program to the image, and let hosts prefetch it before moving a channel.
+   */
   PULL_OPTIONS(6),
   /**
    * Leases and sessions know their host, and the quota of a caller counts uploads through agents.
@@ -70,7 +76,8 @@ public enum FormatFeature {
   /** VMs have their own records, and saves have additional metadata. */
   VMS(8),
   /**
-   * The blobs of snapshots get locations that are never used again, and need no lasting tombstones.
+   * The blobs of saves get locations that are never reused, so their deletion need not be
+   * remembered for long.
    */
   UNIQUE_LOCATIONS(8),
 
@@ -80,28 +87,41 @@ public enum FormatFeature {
   VM_ORIGINS(9),
   /** Recovery compares the registry with the store, and keeps both sides if they diverge. */
   RECONCILIATION(9),
-  /** An erasure still applies after a recovery. */
+  /** An erased VM stays erased after the registry is recovered. */
   LASTING_ERASURE(9),
   /** A packed file can consist of several layers. */
   LAYERS(9),
-  /** A scheduled collection checks again that it keeps the kernels that new VMs need. */
+  /**
+   * Scheduled garbage collection rechecks, when its command is applied, that it keeps the kernels
+   * that new VMs need.
+   */
   KEPT_KERNELS(10),
   /** A file that was registered by path is deleted only if it still has its asset's content. */
   DELETED_PATHS(10),
   /** An import brings back the assets that were collected as garbage since an earlier import. */
   REPEATED_IMPORTS(10),
-  /** When a backup expires, a registry that may be outdated leaves its blobs to a sweep. */
+  /**
+   * When a backup expires, the images kept for it can be left in the store for a later sweep. This
+   * protects them if the registry is outdated.
+   */
   SPARED_BLOBS(10),
 
-  /** Builds do not share the id of their result, and no kernel or other image completes one. */
+  /**
+   * Two builds cannot use the same asset id for their results. A kernel, or an asset made from a
+   * different container image, is not accepted as a build's result.
+   */
   DISTINCT_BUILD_RESULTS(10),
 
-  /** A recovery record also describes some replaced saves. */
+  /** A recovery record also lists some saves that newer ones replaced, as a fallback. */
   REPLACED_SAVES(10),
-  /** A repeated erasure also covers a later revision of its VM, if all its saves are older. */
+  /**
+   * A reapplied erasure also covers a later revision of its VM, if all of the VM's saves predate
+   * the erasure.
+   */
   ERASURE_OF_OLDER_SAVES(10),
   /**
-   * Commands and outcomes identify their VM, saves name their image, and requirements can change.
+   * Commands and outcomes distinguish VMs that had the same name, saves record their image, and a
+   * VM's requirements can change.
    */
   VM_IDENTITY(10);
 

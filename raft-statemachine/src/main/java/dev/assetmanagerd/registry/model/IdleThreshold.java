@@ -9,8 +9,8 @@ package dev.assetmanagerd.registry.model;
  */
 public record IdleThreshold(long seconds, long lastAccessedBefore) {
   /**
-   * The condition at a given moment. An asset that was last used exactly {@code seconds} before is
-   * idle.
+   * Returns the threshold as of a given time. An asset that was last used exactly {@code seconds}
+   * before is idle.
    *
    * @param wallSeconds the moment, Unix seconds
    */

@@ -4,7 +4,7 @@ package dev.assetmanagerd.registry.model;
  * Number of objects in a registry.
  *
  * @param assets assets of any status
- * @param leases includes expired leases that no command has ended
- * @param sessions includes expired sessions that no command has ended
+ * @param leases includes expired leases that have not been removed yet
+ * @param sessions includes expired sessions that have not been removed yet
  */
 public record RegistryCounts(long assets, long leases, long sessions) {}

@@ -7,7 +7,7 @@ import org.sqlite.SQLiteException;
 
 /**
  * The database has failed: an I/O error, a damaged file, an unexpected SQL error, or a log entry
- * that this program cannot apply. Never a business rule.
+ * that this program cannot apply. A command that breaks a business rule gets a rejection instead.
  */
 public sealed class RegistryException extends RuntimeException
     permits RegistryBusyException, RegistryClosedException {

@@ -9,7 +9,7 @@ public final class Rejections {
   private Rejections() {}
 
   /**
-   * A rejection by a rule.
+   * Returns an outcome that rejects a command for breaking {@code rule}.
    *
    * @param message names the value and the problem
    */

@@ -19,7 +19,10 @@ import java.util.TreeMap;
  * @param versions one for each epoch, the latest first; empty for an unknown VM
  */
 public record VmVersionVector(List<VmVersion> versions) {
-  /** Older epochs are forgotten. A recovery record from one of them counts as diverged. */
+  /**
+   * The number of epochs remembered per VM. A recovery record from an older epoch counts as
+   * diverged.
+   */
   public static final int MAX_EPOCHS = 128;
 
   public static VmVersion version(long epoch, long sequence) {

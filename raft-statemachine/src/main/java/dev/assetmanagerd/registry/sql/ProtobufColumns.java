@@ -11,7 +11,9 @@ import java.io.IOException;
 public final class ProtobufColumns {
   private ProtobufColumns() {}
 
-  /** Sorts the entries of maps, so that all replicas store the same bytes. */
+  /**
+   * Serializes a message with its map entries sorted, so that all replicas store the same bytes.
+   */
   public static byte[] encoded(MessageLite message) {
     byte[] bytes = new byte[message.getSerializedSize()];
     CodedOutputStream out = CodedOutputStream.newInstance(bytes);

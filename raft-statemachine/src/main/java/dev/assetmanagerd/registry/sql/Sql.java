@@ -31,12 +31,15 @@ import org.sqlite.SQLiteOpenMode;
  */
 public final class Sql implements AutoCloseable {
   /**
-   * Listings have a different statement for each combination of filters. When the cache is full,
-   * the statement that was not used for the longest time is closed.
+   * The size of the statement cache, which closes the least recently used statement when full. It
+   * needs a limit, because listings use a different statement for each combination of filters.
    */
   private static final int STATEMENTS_MAX = 128;
 
-  /** SQLite compiles a statement again at each use if its limit is a bare parameter. */
+  /**
+   * Matches a LIMIT that is a bare parameter. SQLite would recompile such a statement on every use,
+   * so "+ 0" is appended.
+   */
   private static final Pattern BOUND_LIMIT = Pattern.compile("LIMIT \\?\\d*");
 
   private final Connection connection;

@@ -6,8 +6,8 @@ import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
- * Records when assets were last used, on the cluster clock. Taking a lease is use, and so is its
- * end, for any reason.
+ * Records when assets were last used, on the cluster clock. An asset counts as used when a lease on
+ * it is acquired, and when that lease ends for any reason.
  *
  * <p>last_accessed_at is the leader's wall clock, which may be wrong. By that clock alone, an asset
  * in daily use could look idle for years, or an unused one be kept for years. The cluster clock is
@@ -18,8 +18,8 @@ import dev.assetmanagerd.registry.sql.Sql;
 public final class AssetLastUse {
 
   /**
-   * A condition for {@code assets AS a}. Its parameters are {@link #fully}, {@link #half} and the
-   * limit on the wall clock.
+   * An SQL condition that matches the idle rows of {@code assets AS a}. Its parameters are {@link
+   * #fully}, {@link #half} and the limit on the wall clock.
    */
   static final String IDLE = "(a.used_at <= ? OR (a.used_at <= ? AND a.last_accessed_at < ?))";
 
@@ -58,8 +58,8 @@ public final class AssetLastUse {
   }
 
   /**
-   * The time on the cluster clock at which the full idle time began; -1 if the clock has not run
-   * that long.
+   * Returns the cluster time that lies one full idle period in the past; -1 if the clock has not
+   * run that long.
    */
   static long fully(IdleThreshold idle, long clockMillis) {
     return before(idle.seconds(), 1000, clockMillis);

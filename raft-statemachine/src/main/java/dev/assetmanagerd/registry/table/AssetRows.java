@@ -15,7 +15,7 @@ import java.util.Optional;
 
 /** Converts rows of {@code assets} and {@code asset_labels} to messages of the API. */
 public final class AssetRows {
-  /** For {@code FROM assets AS a}; {@link #fromRow} reads them in this order. */
+  /** The columns to select from {@code assets AS a}, in the order that {@link #fromRow} expects. */
   public static final String COLUMNS =
       "a.id, a.name, a.type, a.status, a.backend, a.location, a.size_bytes, a.checksum,"
           + " a.created_by, a.created_at, a.last_accessed_at, a.lease_count, a.build_id,"

@@ -10,7 +10,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Checks the status of assets that a command does not change. */
+/** Checks that an asset which a command refers to is available. */
 public final class AssetStatusChecks {
   private static final String STATUS = "SELECT status FROM assets WHERE id = ?";
 
@@ -22,7 +22,7 @@ public final class AssetStatusChecks {
         .isPresent();
   }
 
-  /** The rejection of a command that needs this asset AVAILABLE; null if it is. */
+  /** Returns a rejection if the asset is missing or not AVAILABLE; otherwise null. */
   public static @Nullable Outcome notAvailable(Sql sql, String assetId) {
     Optional<AssetStatus> status = status(sql, assetId);
     if (status.isEmpty()) {

@@ -204,7 +204,10 @@ public final class BaseSchema {
   private static final List<String> CHECKSUMS =
       List.of("CREATE INDEX assets_by_checksum ON assets (checksum)");
 
-  /** Step n leads from schema version n to n + 1. The last one leads to the base level. */
+  /**
+   * The schema migrations. Step n upgrades schema version n to n + 1, and the last step produces
+   * the schema of format level 2.
+   */
   public static final List<List<String>> STEPS =
       List.of(FIRST, LEASES_AND_REPLIES, BlobSchema.STEP, UploadSchema.STEP, CHECKSUMS);
 

@@ -32,8 +32,9 @@ final class BlobSchema {
             ON blob_reservations (location, backend, expires_at)
           """,
           "CREATE INDEX blob_reservations_by_expiry ON blob_reservations (expires_at, id)",
-          // content and number are the parts of a location made of a checksum, otherwise '' and 0.
-          // In separate columns, the next free number is found with one look-up.
+          // For a location like ab/CHECKSUM.2, content is the checksum and number is the suffix.
+          // Other locations have '' and 0. With these columns, one look-up finds the next free
+          // suffix.
           """
           CREATE TABLE blob_tombstones (
             location TEXT NOT NULL,

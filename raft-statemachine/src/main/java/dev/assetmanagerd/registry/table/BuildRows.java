@@ -136,7 +136,7 @@ public final class BuildRows {
     insertLabels(build.getKey(), SELECTOR, build.getSelectorMap());
   }
 
-  /** Writes the columns that a step can change. */
+  /** Updates the columns that change as a build progresses. */
   public void update(Build build) {
     sql.updateOne(
         UPDATE,
@@ -165,9 +165,8 @@ public final class BuildRows {
   }
 
   /**
-   * Unfinished builds that an asset is the result of, sorted by key. The asset has the suggested
-   * id, or a label with builderd's id of the build, or the build's image and the labels that the
-   * result is searched by.
+   * Returns the unfinished builds that may have produced this asset. A build matches by its
+   * suggested asset id, by builderd's build id, or by its image together with its selector labels.
    */
   public List<Build> thatMade(Asset asset) {
     if (sql.first(ANY_UNFINISHED, row -> true).isEmpty()) {
@@ -199,9 +198,9 @@ public final class BuildRows {
   }
 
   /**
-   * Whether an asset is something else than the build's result, even if one of its ids fits.
-   * builderd also labels kernels with their build, and anybody can take a suggested id. Only the
-   * build itself may spell its image differently.
+   * Whether an asset cannot be the build's result, even if its asset id or build id matches. Ids
+   * are not enough, because builderd also labels kernels with the build id, and anybody can take a
+   * suggested asset id. A different image name is accepted only if the asset has the build id.
    */
   public static boolean contradicts(Build build, Asset asset) {
     boolean namesBuild =
@@ -220,9 +219,9 @@ public final class BuildRows {
   }
 
   /**
-   * The build of any state that a future asset is the result of. It is found by builderd's id of
-   * the build, or by the asset's id: the suggested one, or that of the existing result. Reads all
-   * builds.
+   * Finds the build, in any state, that produced an asset which is about to be registered. Matches
+   * by builderd's build id, the suggested asset id, or the id of the build's existing result. Scans
+   * all builds.
    */
   public Optional<Build> ofResult(Asset asset) {
     String buildId =

@@ -27,7 +27,7 @@ public final class GarbageCandidates {
             ORDER BY a.id LIMIT ?
           """;
 
-  /** For a registry below the level of {@link AssetLastUse}. */
+  /** The query for format levels that predate {@link AssetLastUse}. Uses only the wall clock. */
   private static final String PAGE_ON_WALL_CLOCK = PAGE.formatted("a.last_accessed_at < ?");
 
   private static final String NO_CHANNEL =

@@ -24,7 +24,10 @@ public final class LabelRows {
                     INSERT, asset.getId(), key, value, asset.getCreatedAt(), asset.getTypeValue()));
   }
 
-  /** Deletes and inserts, because the triggers that count labels do not see updates. */
+  /**
+   * Replaces an asset's labels. It deletes and reinserts the rows, because the triggers that count
+   * labels do not see updates.
+   */
   public static void replace(Sql sql, Asset asset, long revision) {
     sql.update(DELETE, asset.getId());
     insert(sql, asset);
@@ -44,8 +47,9 @@ public final class LabelRows {
   }
 
   /**
-   * Gives {@code wanted} the labels of {@code holder} if those were changed, so that a script that
-   * registers or imports its assets at each run still works.
+   * Returns {@code wanted} in the form to compare with {@code holder}, the existing asset with its
+   * id. If the labels of {@code holder} were edited, the result takes them over, so that a script
+   * can still register or import the same asset again.
    */
   public static Asset comparable(Sql sql, Asset wanted, Asset holder, int formatLevel) {
     return revision(sql, holder.getId(), formatLevel) == 0

@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Finds the kernels that scheduled collections keep, however long they were unused. metald starts
- * every VM with the newest kernel, a rollback needs the one before it, and no build can replace
- * them.
+ * Finds the kernels that scheduled garbage collection keeps, however long they were unused. metald
+ * starts every VM with the newest kernel, a rollback needs the one before it, and no build can
+ * replace them.
  */
 public final class ProtectedKernels {
   /** The id under which the leader registers the file at DEFAULT_KERNEL. */
@@ -46,7 +46,7 @@ public final class ProtectedKernels {
           if (isDefault || newerByArch.getOrDefault(arch, 0) < NEWEST) {
             kept.add(id);
           }
-          // A kernel that has lost its bytes must not displace one that works.
+          // A kernel whose blob is missing must not displace one that works.
           if (row.small(2) == AssetStatus.ASSET_STATUS_AVAILABLE_VALUE) {
             newerByArch.merge(arch, 1, Integer::sum);
           }

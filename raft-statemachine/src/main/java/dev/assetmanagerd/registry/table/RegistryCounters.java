@@ -75,7 +75,7 @@ public final class RegistryCounters {
     }
   }
 
-  /** Reads all assets and leases. */
+  /** Counts all assets and leases by scanning their tables. */
   public static Counted read(Sql sql, LogPosition applied) {
     RegistryCounters counters = new RegistryCounters();
     sql.each(
@@ -133,7 +133,7 @@ public final class RegistryCounters {
     values[RELEASED] += count;
   }
 
-  /** A build has changed its state. Only final states are counted. */
+  /** Counts a build that has completed or failed. Ignores other states. */
   public void buildMoved(Build.State state) {
     if (state == Build.State.STATE_COMPLETED) {
       values[COMPLETED]++;
@@ -148,7 +148,10 @@ public final class RegistryCounters {
     values[BYTES + cell] += bytes;
   }
 
-  /** Types and statuses of newer programs are counted as unspecified. */
+  /**
+   * Returns the array offset for a type and status. Values that only newer versions know count as
+   * unspecified.
+   */
   private static int cell(int type, int status) {
     int knownType = type < TYPES ? type : 0;
     int knownStatus = status < STATUSES ? status : 0;

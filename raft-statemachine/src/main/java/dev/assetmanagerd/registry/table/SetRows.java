@@ -59,7 +59,7 @@ public record SetRows(Sql sql, int formatLevel) {
         limit);
   }
 
-  /** Whether a set counts as unavailable, because one of its members is. */
+  /** Whether a member of the set is in status ERROR, which makes the set unavailable. */
   public boolean lacksMember(String setId) {
     return FormatFeature.SET_STATUS.isIn(formatLevel)
         && !ids(

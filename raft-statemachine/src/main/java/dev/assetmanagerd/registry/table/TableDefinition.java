@@ -4,14 +4,15 @@ import dev.assetmanagerd.registry.model.FormatFeature;
 import java.util.List;
 
 /**
- * A table or an added column, with the part of it on which replicas must agree.
+ * Defines a table or an added column, and what it contributes to the state hash, which nodes use to
+ * compare their registries.
  *
  * @param name its name in the state hash
  * @param hashQuery selects the rows for the state hash, in key order
  * @param hashColumns one letter for each selected column: T text, t text or null, I integer, i
  *     integer or null, B bytes
- * @param create the statements that create it. They run in the transaction that raises the level,
- *     with foreign keys enforced, and may depend on nothing but the tables
+ * @param create the statements that create it. They run in the transaction that raises the format
+ *     level, with foreign keys enforced, and may depend on nothing but the tables
  */
 public record TableDefinition(
     FormatFeature since, String name, String hashQuery, String hashColumns, List<String> create) {

@@ -16,7 +16,10 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Blocking waits. After an interrupt, each of them leaves the thread's flag set. */
+/**
+ * Blocking waits. They preserve the thread's interrupt flag, unless they throw {@code
+ * InterruptedException}.
+ */
 public final class Await {
   /** The timeout for a future that has a deadline of its own. */
   public static final Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
@@ -51,7 +54,7 @@ public final class Await {
     return result(future, timeout, failed, () -> failed.apply(new TimeoutException()));
   }
 
-  /** Waits for a future whose result is not needed. Returns why it has not succeeded, if so. */
+  /** Waits for a future, ignoring its result. Returns the failure, timeout or interrupt, if any. */
   @CanIgnoreReturnValue
   public static Optional<Throwable> failure(Future<?> future, Duration timeout) {
     try {
@@ -62,7 +65,10 @@ public final class Await {
     }
   }
 
-  /** Returns whether the latch has opened in time. With a stop signal, this is a retry's pause. */
+  /**
+   * Waits for a latch, and returns whether it reached zero in time. Waiting on a shutdown latch
+   * gives a pause between retries that ends early at shutdown.
+   */
   @CanIgnoreReturnValue
   public static boolean opens(CountDownLatch latch, Duration timeout) {
     try {
@@ -109,7 +115,7 @@ public final class Await {
         : failure;
   }
 
-  /** Converts the failure of a future that does I/O. */
+  /** Converts a future's failure to an {@code IOException}. */
   public static IOException asIo(Throwable failure) {
     if (failure instanceof InterruptedException) {
       return new InterruptedIOException("interrupted while waiting for I/O");
@@ -125,7 +131,7 @@ public final class Await {
     return asIo(failure);
   }
 
-  /** Converts the interrupt of a wait for I/O, and sets the thread's flag again. */
+  /** Wraps an interrupt in an I/O exception, and restores the thread's interrupt flag. */
   public static InterruptedIOException interrupted(String waitingFor, InterruptedException e) {
     Thread.currentThread().interrupt();
     var interrupted = new InterruptedIOException("interrupted while waiting " + waitingFor);

@@ -2,7 +2,9 @@ package dev.assetmanagerd.base;
 
 import java.time.Duration;
 
-/** Pauses between retries that double from {@code first} up to {@code longest}. */
+/**
+ * Exponential back-off: the pause between retries doubles from {@code first} up to {@code longest}.
+ */
 public record Backoff(Duration first, Duration longest) {
   public static Backoff ofMillis(long first, long longest) {
     return new Backoff(Duration.ofMillis(first), Duration.ofMillis(longest));

@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** File operations whose result survives a power cut, and the deletion of trees. */
+/** File operations whose result survives a power cut, and the deletion of directory trees. */
 public final class DurableFiles {
-  /** For tests, which cannot cut the power: told of each path after it is synced. */
+  /** Listeners that receive each path after it is synced. For tests, which cannot cut the power. */
   public static final List<Consumer<Path>> WATCHERS = new CopyOnWriteArrayList<>();
 
   private static final Logger log = LoggerFactory.getLogger(DurableFiles.class);
@@ -65,7 +65,10 @@ public final class DurableFiles {
     replace(file, temporary -> Files.write(temporary, content));
   }
 
-  /** Lets {@code writer} fill a temporary file, then renames it. A failure leaves no such file. */
+  /**
+   * Replaces a file atomically and durably: {@code writer} fills a temporary file, which is then
+   * synced and renamed. The temporary file is deleted on failure.
+   */
   public static void replace(Path file, Step writer) throws IOException {
     Path temporary = temporaryOf(file);
     try {
@@ -78,12 +81,14 @@ public final class DurableFiles {
     }
   }
 
-  /** The file that a crash in {@link #replace} leaves. */
+  /** Returns the temporary file that {@link #replace} uses, which a crash may leave behind. */
   public static Path temporaryOf(Path file) {
     return file.resolveSibling(file.getFileName() + ".tmp");
   }
 
-  /** Deletes what a failed step has left, without hiding that failure. */
+  /**
+   * Deletes a file after a failure. An error in doing so is added to {@code failure} as suppressed.
+   */
   public static void deleteAfter(Exception failure, Path file) {
     try {
       Files.deleteIfExists(file);

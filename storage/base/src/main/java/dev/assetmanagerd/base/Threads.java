@@ -89,7 +89,10 @@ public final class Threads {
     return timer.scheduleWithFixedDelay(guarded, first.toNanos(), pause.toNanos(), NANOSECONDS);
   }
 
-  /** Gives running tasks ten seconds, because an interrupted write looks like a failing disk. */
+  /**
+   * Shuts an executor down. Tasks get ten seconds to finish before they are interrupted, because an
+   * interrupted write looks like a failing disk.
+   */
   public static void stop(ExecutorService executor) {
     executor.shutdown();
     if (!awaitEnd(executor, STOP_TIMEOUT)) {
@@ -97,7 +100,10 @@ public final class Threads {
     }
   }
 
-  /** Returns whether an executor that was shut down has ended in time. Keeps an interrupt. */
+  /**
+   * Waits for an executor to terminate, and returns whether it did in time. Preserves the thread's
+   * interrupt flag.
+   */
   @CanIgnoreReturnValue
   public static boolean awaitEnd(ExecutorService executor, Duration timeout) {
     try {

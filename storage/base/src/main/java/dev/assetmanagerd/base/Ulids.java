@@ -20,9 +20,6 @@ public final class Ulids {
   private long lastMillis = Long.MIN_VALUE;
   private BigInteger lastRandom = BigInteger.ZERO;
 
-  /**
-   * @param random the source of the random bits
-   */
   public Ulids(RandomGenerator random) {
     this.random = random;
   }

@@ -14,13 +14,16 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Lists the content-addressed files under a root, one of its 256 directories at a time. */
+/**
+ * Lists the content-addressed files in a store's directory, one of its 256 subdirectories at a
+ * time.
+ */
 final class BlobDirectoryListing {
   private static final Pattern SHARD = Pattern.compile("[0-9a-f]{2}");
 
   private BlobDirectoryListing() {}
 
-  /** Reading the stream may throw an {@link UncheckedIOException}. */
+  /** Lists the blobs lazily. Reading the stream may throw an {@link UncheckedIOException}. */
   @SuppressWarnings("StreamResourceLeak") // the caller closes it
   static Stream<BlobStat> of(Path root) throws IOException {
     return StaleNfsHandleRetry.retrying(() -> Files.list(root))

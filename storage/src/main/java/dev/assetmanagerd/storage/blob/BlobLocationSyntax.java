@@ -58,7 +58,7 @@ public final class BlobLocationSyntax {
   }
 
   /**
-   * Returns the location relative to the root.
+   * Validates a location, and returns it relative to the store's root directory.
    *
    * @param roots the spellings of the root that an absolute location may begin with
    */
@@ -103,7 +103,8 @@ public final class BlobLocationSyntax {
       throw new InvalidLocationException(location, "has an empty path segment");
     }
     if (name.startsWith(".")) {
-      // "." and ".." lead elsewhere; hidden names are the store's own and the NFS client's.
+      // "." and ".." allow path traversal. Other hidden names belong to the store or the NFS
+      // client.
       throw new InvalidLocationException(location, "has a path segment that begins with a dot");
     }
     if (bytes(location, name) > MAX_NAME_BYTES) {

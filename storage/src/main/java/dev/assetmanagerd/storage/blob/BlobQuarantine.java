@@ -17,9 +17,9 @@ public interface BlobQuarantine {
   boolean canQuarantine();
 
   /**
-   * Moves a damaged blob to a place that no location leads to, for people to look at. When this
-   * returns true, the location is free, and the blob can be put again. When this throws, the blob
-   * may have been moved, or may be moved later.
+   * Moves a damaged blob to the quarantine, where operators can inspect it but clients cannot read
+   * it. When this returns true, the location is free, and the blob can be put again. When this
+   * throws, the blob may have been moved, or may be moved later.
    *
    * @param wrong what {@link BlobReader#stat} returned before the damage was found; a blob that has
    *     changed since is left alone

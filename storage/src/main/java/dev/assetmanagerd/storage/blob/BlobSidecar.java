@@ -11,7 +11,7 @@ public final class BlobSidecar {
 
   private BlobSidecar() {}
 
-  /** Returns the location of a blob's companion, whether or not it exists. */
+  /** Returns the location of a blob's sidecar file, whether or not it exists. */
   public static String locationOf(String blobLocation) {
     return blobLocation + SUFFIX;
   }

@@ -14,18 +14,18 @@ public interface BlobWriter {
    */
   Path stagingDirectory();
 
-  /** Runs file system calls for {@link #stagingDirectory()}. */
+  /** Returns the runner to use for file system calls in {@link #stagingDirectory()}. */
   default IoRunner steps() {
     return IoRunner.DIRECT;
   }
 
   /**
-   * Makes a staged file a blob, at a location of its digest. When this returns, the blob is
-   * complete, durable and visible to every node. Before that, no part of it is visible. The staged
-   * file is gone afterwards, even if this fails.
+   * Stores a staged file as a blob, at a location derived from its digest. When this returns, the
+   * blob is complete, durable and visible to every node. Before that, no part of it is visible. The
+   * staged file is gone afterwards, even if this fails.
    *
-   * <p>An existing blob of the same size is left unchanged, including its time. But an object store
-   * reads it, and replaces damaged bytes.
+   * <p>An existing blob of the same size is left unchanged, including its modification time. An
+   * object store, however, verifies the existing blob and replaces it if it is damaged.
    *
    * @param staged a complete, fsynced file in {@link #stagingDirectory()}
    * @param location one of the {@linkplain Sha256#isLocation locations of the digest}

@@ -47,6 +47,8 @@ public interface BlockIndexStore {
   /** Deletes the index of a blob, if there is one. */
   void delete(Sha256 blob) throws IOException;
 
-  /** Lists the indexes, with the digests of their blobs as locations. The caller closes it. */
+  /**
+   * Lists the indexes, with the digests of their blobs as locations. The caller closes the stream.
+   */
   Stream<BlobStat> list() throws IOException;
 }

@@ -11,8 +11,9 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
 /**
- * Finds files under a root, one path component at a time. A path that leads out of the root is
- * refused before anything outside is looked at, so that callers cannot learn what exists there.
+ * Finds files under a store's root directory, one path component at a time. A path that leads out
+ * of the root is refused before anything outside is looked at, so that callers cannot learn what
+ * exists there.
  */
 final class ConfinedDirectory {
   private final Path realRoot;

@@ -55,8 +55,8 @@ public interface DirectUploads {
       throws IOException;
 
   /**
-   * Signs an upload straight to the location of a blob. Empty unless the store refuses all bytes
-   * but those of the digest, which makes a late or repeated request harmless.
+   * Signs an upload straight to the location of a blob. Empty unless the store rejects content that
+   * does not match the digest. That check makes a late or repeated request harmless.
    */
   Optional<SignedRequest> signPut(String location, Sha256 digest, long sizeBytes, Duration validity)
       throws IOException;
@@ -71,9 +71,9 @@ public interface DirectUploads {
   Optional<BlobStat> stat(String uploadId) throws IOException;
 
   /**
-   * Protects the uploaded bytes from the client, who can repeat its request as long as the
-   * signature is valid. Afterwards they can be verified and published without changing in between.
-   * The caller always closes the result.
+   * Protects the uploaded bytes from being overwritten by the client, who can repeat its request as
+   * long as the signature is valid. Afterwards they can be verified and published without changing
+   * in between. The caller always closes the result.
    *
    * @param found what {@link #stat} returned
    * @throws UploadChangedException if the client has changed the upload since

@@ -14,7 +14,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.stream.Stream;
 
 /**
- * Keeps block indexes in a directory. The directory is not synced, because losing one is harmless.
+ * Keeps block indexes in a directory. The directory is not synced, because losing an index is
+ * harmless.
  */
 record DirectoryBlockIndexStore(Path directory, StagingArea staging) implements BlockIndexStore {
   @Override

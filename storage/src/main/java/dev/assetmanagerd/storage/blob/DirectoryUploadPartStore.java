@@ -131,8 +131,8 @@ final class DirectoryUploadPartStore implements UploadPartStore {
   }
 
   /**
-   * Creates a directory and flushes the one above, even if another node has created it: that node
-   * may not have flushed yet.
+   * Creates a directory if it is missing, and then flushes its parent. It flushes even if another
+   * node wins the race to create it, because that node may not have flushed yet.
    */
   private static void makeDirectory(Path directory, Path above) throws IOException {
     if (isDirectory(directory)) {

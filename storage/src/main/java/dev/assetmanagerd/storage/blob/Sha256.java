@@ -16,7 +16,10 @@ public record Sha256(String hex) {
   private static final String MADE_UP = "e".repeat(16);
   private static final Pattern SYNTAX = Pattern.compile("[0-9a-f]{64}");
 
-  /** A blob's first location has no number; the next one has 2. */
+  /**
+   * Matches a location's optional numeric suffix. A blob's first location has none, and the next
+   * has ".2".
+   */
   private static final String NUMBER = "(\\.([2-9]|[1-9][0-9]{1,8}))?";
 
   private static final Pattern NUMBER_SYNTAX = Pattern.compile(NUMBER);
@@ -87,7 +90,7 @@ public record Sha256(String hex) {
 
   /**
    * Returns whether the registry gives out this location only once. It does so for packs and their
-   * manifests, which have neither a companion nor an index.
+   * manifests, which have neither a sidecar file nor a block index.
    */
   public static boolean isUniqueLocation(String location) {
     return UNIQUE_SYNTAX.matcher(location).matches();

@@ -52,7 +52,9 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   private final DirectoryUploadPartStore parts;
   private final DirectoryQuarantine quarantine;
 
-  /** Shard directories whose own entry has been flushed; at most 256. */
+  /**
+   * The subdirectories ({@code 00} to {@code ff}) whose entry in the store's root has been flushed.
+   */
   private final Set<Path> durableShards = ConcurrentHashMap.newKeySet();
 
   private SharedDirectoryBlobStore(Path root, Path realRoot, StagingArea staging) {
@@ -145,7 +147,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     }
   }
 
-  /** Returns the parts of uploads, which are kept in the same directory. */
+  /** Returns the store for the parts of unfinished uploads, which uses the same directory. */
   public UploadPartStore parts() {
     return parts;
   }
@@ -331,8 +333,8 @@ public final class SharedDirectoryBlobStore implements BlobStore {
   }
 
   /**
-   * Throws if the share is not mounted. It must not look as if its blobs were absent, because
-   * records may be deleted for that reason.
+   * Throws if the share is not mounted. Otherwise its blobs would seem to be missing, which could
+   * cause their registry records to be deleted.
    */
   private void requirePresent() throws BlobStoreUnavailableException {
     if (!staging.isPresent()) {

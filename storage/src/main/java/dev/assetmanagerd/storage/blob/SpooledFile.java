@@ -25,7 +25,7 @@ public record SpooledFile(
    * in case the bytes must be put again. It is a hard link if the file system supports them, else a
    * flushed copy. The caller puts or deletes it.
    *
-   * @param steps of the store that the file is staged for
+   * @param steps runs the file system calls of the store that the file is staged for
    */
   public Path duplicate(IoRunner steps) throws IOException {
     Path duplicate =

@@ -16,7 +16,7 @@ final class StagedFileName {
     return prefix(nodeId) + UUID.randomUUID();
   }
 
-  /** Returns a new name for the same node. */
+  /** Returns a new unique name with the same node id as {@code name}. */
   static String sibling(String name) {
     return name.substring(0, name.length() - UNIQUE_CHARS) + UUID.randomUUID();
   }

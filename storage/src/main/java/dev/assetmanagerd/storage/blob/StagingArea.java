@@ -28,7 +28,7 @@ public final class StagingArea {
 
   private static final Logger log = LoggerFactory.getLogger(StagingArea.class);
 
-  /** A younger file may belong to a slow upload. */
+  /** The minimum age for deleting a staged file. A younger one may belong to a slow upload. */
   private static final Duration MIN_LEFTOVER_AGE = Duration.ofHours(1);
 
   private final Path directory;
@@ -90,7 +90,7 @@ public final class StagingArea {
     return delete(directory, "*", file -> StagedFileName.isOf(nodeId, nameOf(file)));
   }
 
-  /** Deletes the file of a {@link #probe} during which this node was killed. */
+  /** Deletes test files left behind if this node was killed during a {@link #probe}. */
   void deleteOwnProbes() throws IOException {
     delete(
         DurableFiles.directoryOf(directory),

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * has hard links.
  */
 final class StoreMarker {
-  /** Starts with a dot, so that it cannot collide with a blob location. */
+  /** The marker's file name. It starts with a dot, so it cannot collide with a blob location. */
   static final String NAME = ".assetmanagerd-store";
 
   private static final Logger log = LoggerFactory.getLogger(StoreMarker.class);

@@ -64,7 +64,8 @@ public final class UploadSpool implements ByteSink, AutoCloseable {
   /**
    * Opens a spool for a blob on its way into a store.
    *
-   * @param nodeId of this node; its next start finds leftovers by it
+   * @param nodeId becomes part of the file names, so that this node can find its leftovers after a
+   *     restart
    * @param limitBytes maximum size of the upload
    * @param executor runs the stages of the pipeline
    */

@@ -8,7 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A step that consumes a staged file. The file is deleted even if the step never runs. */
+/**
+ * A file system operation that consumes a staged file. The file is deleted even if the operation
+ * never runs.
+ */
 record StagedFileOperation(IoRunner steps, Path staged) {
   void run(String what, IoAction action) throws IOException {
     AtomicBoolean begun = new AtomicBoolean();

@@ -46,9 +46,9 @@ public final class TimeLimitedBlobStore implements BlobStore {
   /**
    * Wraps a store.
    *
-   * @param store of files
-   * @param parts of uploads in the same directory
-   * @param steps run all calls; the caller closes them
+   * @param store a store that keeps its blobs in a directory
+   * @param parts the store for upload parts in the same directory
+   * @param steps runs all file system calls; the caller closes it
    */
   public TimeLimitedBlobStore(BlobStore store, UploadPartStore parts, TimeLimitedIoRunner steps) {
     this.store = store;
@@ -56,7 +56,7 @@ public final class TimeLimitedBlobStore implements BlobStore {
     this.steps = steps;
   }
 
-  /** Returns the parts of uploads, with the same time limits. */
+  /** Returns the store for the parts of unfinished uploads, with the same timeouts. */
   public UploadPartStore parts() {
     return parts;
   }
@@ -134,7 +134,10 @@ public final class TimeLimitedBlobStore implements BlobStore {
     return store.canQuarantine();
   }
 
-  /** Like {@link #delete}, blocks the location until it has ended. */
+  /**
+   * Quarantines the blob. As with {@link #delete}, a call that hangs blocks the location until it
+   * ends.
+   */
   @Override
   public boolean quarantine(BlobStat wrong) throws IOException {
     return removing("set a blob aside", wrong.location(), () -> store.quarantine(wrong));

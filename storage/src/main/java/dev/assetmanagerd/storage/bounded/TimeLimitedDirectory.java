@@ -34,7 +34,7 @@ public final class TimeLimitedDirectory {
 
   /**
    * @param directory must exist before it is used
-   * @param steps run all calls; the caller closes them
+   * @param steps runs all file system calls; the caller closes it
    */
   public TimeLimitedDirectory(Path directory, IoRunner steps) {
     this.directory = directory;
@@ -125,7 +125,7 @@ public final class TimeLimitedDirectory {
             steps, offset -> FileChannel.open(file, StandardOpenOption.READ).position(offset), 0));
   }
 
-  /** Returns the size of a file; empty if there is none. Fails if that cannot be told. */
+  /** Returns a file's size; empty if it does not exist. Throws if its existence is unknown. */
   public OptionalLong size(String name) throws IOException {
     Path file = target(name);
     return steps.run(

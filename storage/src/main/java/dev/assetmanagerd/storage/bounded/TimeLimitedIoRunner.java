@@ -44,7 +44,10 @@ import org.slf4j.LoggerFactory;
 public final class TimeLimitedIoRunner implements IoRunner, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(TimeLimitedIoRunner.class);
 
-  /** Bytes written between two flushes. With the default timeout, a flush succeeds at 2 MB/s. */
+  /**
+   * Bytes written between two flushes. A disk that writes about 2 MB/s can flush this much within
+   * the default timeout.
+   */
   private static final long MAX_UNFLUSHED_BYTES = 64L << 20;
 
   private static final int MAX_BACKLOG = 4096;

@@ -32,7 +32,7 @@ final class TimeLimitedReadChannel implements SparseChannel {
   private final Opening opening;
   private final ByteBuffer buffer;
 
-  /** Only used by steps, which run one after the other. */
+  /** The underlying channel. Accessed only through {@code guard}, one operation at a time. */
   private ReadableByteChannel source;
 
   private long position;

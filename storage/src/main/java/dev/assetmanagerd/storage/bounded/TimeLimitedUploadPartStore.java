@@ -46,8 +46,8 @@ final class TimeLimitedUploadPartStore implements UploadPartStore {
   }
 
   /**
-   * If an upload has very many parts, this may time out and leave some. {@link #listUploads} still
-   * lists it then.
+   * Deletes an upload's parts. If there are very many, this may time out and leave some, in which
+   * case {@link #listUploads} still lists the upload.
    */
   @Override
   public void deleteParts(String uploadId) throws IOException {

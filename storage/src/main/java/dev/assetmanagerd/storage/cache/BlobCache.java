@@ -43,8 +43,8 @@ import org.slf4j.LoggerFactory;
  * that are held or pinned. Files are kept across restarts. A file that has changed since it was
  * verified is verified again before anybody gets it, and quarantined if it is damaged.
  *
- * <p>Evicting a file removes only the cache's name for it. Hard links in jails stay, and use disk
- * space until they are deleted.
+ * <p>Evicting a file removes only the cache's name for it. Hard links in VMs' directories stay, and
+ * use disk space until they are deleted.
  *
  * <p>Thread-safe; blocks for I/O.
  */
@@ -65,7 +65,10 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   private final ThreadPoolExecutor ranges;
   private final ScheduledExecutorService keeper;
 
-  /** Files that {@link #forgetDeleted} has yet to check. Used only on the keeper thread. */
+  /**
+   * Files that {@link #forgetDeleted} has yet to check. Used only on the {@code cache-keeper}
+   * thread.
+   */
   private final Queue<Sha256> unchecked = new ArrayDeque<>();
 
   private BlobCache(
@@ -190,8 +193,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   /**
-   * Opens the file of a blob that is being fetched, if a range of it has arrived. Its bytes are not
-   * verified.
+   * Opens the file of a blob that is being fetched, if the requested range has arrived. Its bytes
+   * are not verified.
    *
    * @param offset where to begin
    * @param length how many bytes the caller reads at most
@@ -350,8 +353,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   /**
-   * Counts the files that were displaced, quarantined or lost, rather than removed by {@link
-   * #evict}.
+   * Counts the files that were evicted to free space, quarantined or lost, rather than removed by
+   * {@link #evict}.
    */
   public long losses() {
     return contents.losses();
@@ -406,7 +409,8 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
       forgetDeleted();
       files.restore();
       space.trim();
-      // Check fetches first, so that one that finishes in between keeps its index.
+      // Check running fetches before cached files, so that a fetch that finishes between the two
+      // checks keeps its block index.
       new BlockIndexFiles(files)
           .deleteUnless(digest -> flights.of(digest).isPresent() || has(digest));
       contents.saveIndex();
@@ -436,7 +440,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  /** Ends all fetches and saves the index. */
+  /** Cancels all fetches, and saves the index of cached files. */
   @Override
   public void close() {
     keeper.shutdownNow();

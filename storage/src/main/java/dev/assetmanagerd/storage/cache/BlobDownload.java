@@ -84,7 +84,10 @@ final class BlobDownload {
     NEXT_SOURCE
   }
 
-  /** Downloads the blob into the cache. The caller holds the entry. */
+  /**
+   * Downloads the blob into the cache. The returned entry is protected from eviction until the
+   * caller releases it.
+   */
   CacheEntry run() throws IOException, InterruptedException {
     try {
       return publish(download());
@@ -253,7 +256,7 @@ final class BlobDownload {
 
   /**
    * Prepares a retry after a local disk error, or throws. If the disk is full, deletes spare files
-   * the first time, and evicts cached files the second time.
+   * outside the cache the first time, and evicts cached files the second time.
    */
   private void recover(CacheDiskException e) throws IOException, InterruptedException {
     boolean noInodes = DiskStat.lacksInodes(files.directory()); // before discard() frees one
@@ -263,10 +266,10 @@ final class BlobDownload {
     }
     IOException cause = e.getCause() instanceof IOException io ? io : e;
     DiskFailure failure = DiskFailure.of(cause, files.directory(), 0);
-    boolean hadHints = hints.distrust(); // an open base would keep its space after an eviction
+    boolean hadHints = hints.distrust(); // closes reused files, so eviction frees their space
     if (hadHints && failure != DiskFailure.NO_SPACE) {
 
-      return; // the error may have come from the index or a base
+      return; // the error may have come from the block index or a reused cached file
     }
     if (failure == DiskFailure.NOT_FOUND && !startedAgain) {
       startedAgain = true; // somebody has emptied the cache meanwhile
@@ -326,8 +329,8 @@ final class BlobDownload {
     }
 
     /**
-     * A source that failed may have the blob, so its failure is more important than a missing blob
-     * elsewhere.
+     * Returns the failure to report: an I/O error first, then wrong content, then "not found". A
+     * source that failed may still have the blob.
      */
     IOException summary() {
       IOException reported = broken != null ? broken : wrong != null ? wrong : missing;

@@ -43,7 +43,7 @@ final class BlobFetcher {
     this.nanoClock = nanoClock;
   }
 
-  /** Runs a fetch. The caller holds the resulting entry. */
+  /** Runs a fetch. The returned entry is protected from eviction until the caller releases it. */
   CacheEntry run(InFlightFetch flight) throws IOException, InterruptedException {
     Optional<CacheEntry> there = contents.holdVerified(flight.digest, flight.sparseDigest);
     if (there.isEmpty()) {

@@ -25,7 +25,7 @@ public record BlobRangeRequest(
     return offset + length;
   }
 
-  /** Returns the remainder of this part, starting at {@code position}. */
+  /** Returns the remainder of this range, starting at {@code position}. */
   public BlobRangeRequest from(long position) {
     int first = bit(position);
     BitSet rest = wanted == null ? null : wanted.get(first, Math.max(first, wanted.length()));
@@ -37,12 +37,16 @@ public record BlobRangeRequest(
     return new BlobRangeRequest(offset, length, wanted, moved.andThen(listener), skipped);
   }
 
-  /** Returns the first wanted byte from a position on, or the end. */
+  /**
+   * Returns the offset of the first wanted byte at or after {@code position}, or the range's end.
+   */
   public long nextWanted(long position) {
     return wanted == null ? position : positionOf(wanted.nextSetBit(bit(position)), position);
   }
 
-  /** Returns the first byte that is not wanted from a position on, or the end. */
+  /**
+   * Returns the offset of the first unwanted byte at or after {@code position}, or the range's end.
+   */
   public long nextUnwanted(long position) {
     return wanted == null ? end() : positionOf(wanted.nextClearBit(bit(position)), position);
   }

@@ -13,7 +13,7 @@ public interface BlobSource {
   String name();
 
   /**
-   * Opens a part of the blob. The caller closes the channel, which also ends an unfinished
+   * Opens a byte range of the blob. The caller closes the channel, which also ends an unfinished
    * transfer.
    *
    * @param offset where to begin
@@ -23,8 +23,8 @@ public interface BlobSource {
   ReadableByteChannel open(long offset, long length) throws IOException;
 
   /**
-   * Opens a part of which the reader already has some blocks. The channel spans the whole range,
-   * but the content of unwanted blocks is undefined.
+   * Opens a byte range of which the reader already has some blocks. The channel spans the whole
+   * range, but the content of unwanted blocks is undefined.
    */
   default ReadableByteChannel open(BlobRangeRequest part) throws IOException {
     return new BlockRangeReader(this, part);
@@ -42,7 +42,9 @@ public interface BlobSource {
   /** Offers the source a block index that was made from the verified blob. */
   default void keepIndex(Path index) throws IOException {}
 
-  /** Whether a part can be read without the bytes before it. If not, the blob is read in one go. */
+  /**
+   * Whether the source supports reading from an offset. If not, the blob is read in one request.
+   */
   default boolean hasRanges() throws IOException {
     return true;
   }

@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 
 /**
  * The block indexes of a cache's files, and of those that are being fetched. They take 0.2 % of
- * their blobs' data, and do not count against the limit. Thread-safe.
+ * their blobs' data, and do not count against the cache's size limit. Thread-safe.
  */
 record BlockIndexFiles(CacheFiles files) {
   private Path directory() {
@@ -22,7 +22,7 @@ record BlockIndexFiles(CacheFiles files) {
     return directory().resolve(blob.hex());
   }
 
-  /** Moves a partial file into place. */
+  /** Installs a fully written temporary file as a blob's block index. */
   void publish(Sha256 blob, Path partial) throws IOException {
     Files.createDirectories(directory());
     Files.move(partial, path(blob), StandardCopyOption.ATOMIC_MOVE);

@@ -30,7 +30,10 @@ import org.slf4j.LoggerFactory;
 final class BlockRangeReader implements SparseChannel {
   private static final Logger log = LoggerFactory.getLogger(BlockRangeReader.class);
 
-  /** The maximum number of requests per part. With fewer, most of the data read would be gaps. */
+  /**
+   * The maximum number of requests that one reader sends to its source. With fewer, most of the
+   * data read would be unwanted blocks.
+   */
   private static final int REQUESTS_MAX = 128;
 
   private static final int AHEAD_MAX = 8;
@@ -53,7 +56,7 @@ final class BlockRangeReader implements SparseChannel {
   private final BlobRangeRequest part;
   private final int maxAhead;
 
-  /** The gaps that are not read, in order. The last one ends the part. */
+  /** The byte ranges to skip, in order. The last one extends to the end of the requested range. */
   private final Deque<Gap> gaps;
 
   /** The upcoming ranges that have already been requested. */

@@ -62,8 +62,9 @@ final class BlockReuseHints implements AutoCloseable {
   }
 
   /**
-   * Returns a plan for one attempt, or null. The first source that has the blob is asked for the
-   * index, and after it the last source, which is the store or a node.
+   * Returns a plan for reusing cached blocks in one download attempt; null if there is no usable
+   * block index. The index comes from the first source that has the blob or, failing that, from the
+   * last source, which is the store or a node.
    *
    * @throws NoSuchFileException if the source lacks the blob
    */

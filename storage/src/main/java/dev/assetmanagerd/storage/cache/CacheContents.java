@@ -47,14 +47,17 @@ final class CacheContents {
   private final LinkedHashMap<Sha256, CacheEntry> entries = new LinkedHashMap<>();
 
   /**
-   * Number of holders by digest, not by entry: if a held file is quarantined, its holders also hold
-   * the one that replaces it.
+   * How many callers protect each file from eviction. Keyed by digest, not by entry, so that if a
+   * held file is quarantined, its replacement is protected too.
    */
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
   private final Set<ReservedCacheSpace> reservations = new HashSet<>();
 
-  /** Guarded by its own monitor, so that saving it does not block the cache. */
+  /**
+   * The on-disk list of cached files. Guarded by its own monitor, so that saving it does not block
+   * the cache.
+   */
   private final CacheIndex index;
 
   private long entryBytes;
@@ -287,8 +290,8 @@ final class CacheContents {
   }
 
   /**
-   * Adds a sealed file to the cache, in its reserved space, and holds it. If the blob is already
-   * there, holds that one and discards the file.
+   * Moves a verified, synced file into the cache, releases its reservation, and protects the entry
+   * from eviction. If a verified copy is already cached, uses that one and deletes the new file.
    */
   CacheEntry publish(
       Path sealed, Sha256 digest, String sparseDigest, ReservedCacheSpace reservation)
@@ -377,8 +380,8 @@ final class CacheContents {
   /**
    * Evicts a file, unless somebody holds it now or it is already gone.
    *
-   * @param spared gets the file if it cannot be moved. A held file is not added, because it may
-   *     soon be released
+   * @param spared receives the file's digest if an I/O error prevents the eviction. A held file is
+   *     not added, because it may soon be released
    * @return number of bytes freed, at least 1; 0 if the file stays
    */
   long evict(CacheEntry entry, Set<Sha256> spared) {

@@ -27,8 +27,8 @@ import java.util.Optional;
  */
 public final class ChangeCapture {
   /**
-   * If one entry has more changes than this, they are dropped, because the history could not hold
-   * them.
+   * The maximum number of changes per log entry. If an entry has more, all are dropped, because the
+   * history kept for watchers could not hold them.
    */
   private static final int CHANGES_MAX = 50_000;
 
@@ -53,7 +53,10 @@ public final class ChangeCapture {
     }
   }
 
-  /** SQLite does not promise in which order a statement changes its rows. */
+  /**
+   * Gives changes the same order on every replica, because SQLite does not promise in which order a
+   * statement changes its rows.
+   */
   private static final Comparator<RowChange> ORDER =
       Comparator.comparingInt(RowChange::rank)
           .thenComparing(rowChange -> rowChange.columns().get(0));
@@ -153,7 +156,7 @@ public final class ChangeCapture {
             .setAsset(asset(assetId).orElseThrow()));
   }
 
-  /** Call this when the asset has its new labels. */
+  /** Reports that an asset's labels have changed. Call this after storing the new labels. */
   public void relabelled(Asset before) {
     assets.remove(before.getId());
     reported.add(
@@ -165,7 +168,10 @@ public final class ChangeCapture {
             .setLabels(LabelsDetail.newBuilder().putAllBefore(before.getLabelsMap())));
   }
 
-  /** Call this before purging an asset that the same command has changed. */
+  /**
+   * Keeps a copy of an asset, so that its changes can be reported after its row is gone. Call this
+   * before purging an asset that the same command has changed.
+   */
   public void purging(String assetId) {
     asset(assetId).ifPresent(asset -> purged.put(assetId, asset));
   }
@@ -180,8 +186,8 @@ public final class ChangeCapture {
   }
 
   /**
-   * Changes of VMs come last in their entry. That way, all others have the same positions as at a
-   * node whose older program does not report VMs, and a watcher can switch between the two.
+   * Appends the log entry's VM changes. They come last, so that all other changes have the same
+   * positions as on an older node that does not report VMs, and a watcher can switch between nodes.
    */
   public void endEntry(long index, long wallMillis) {
     overflown |= vms.ofEntry().size() >= CHANGES_MAX;
@@ -223,8 +229,9 @@ public final class ChangeCapture {
   }
 
   /**
-   * Returns the same as {@link AssetRows#find}, but reads only the counters if the asset is cached.
-   * Outcomes are made from it, so the cache must drop an asset when anything else of it changes.
+   * Returns the same as {@link AssetRows#find}, but reads only the lease count and access time if
+   * the asset is cached. Command outcomes use the result, so the cache must drop an asset whenever
+   * another field changes.
    */
   public Optional<Asset.Builder> currentAsset(String id) {
     Asset cached = assets.get(id);
@@ -248,7 +255,7 @@ public final class ChangeCapture {
     Optional<Asset> found =
         AssetRows.find(sql, id)
             .map(asset -> asset.clearReferenceCount().clearLastAccessedAt().build());
-    // No trigger reports the purge of a deleted asset.
+    // Do not cache a DELETING asset, because no trigger would evict it when it is purged.
     if (found.isPresent() && found.get().getStatus() != AssetStatus.ASSET_STATUS_DELETING) {
       assets.put(id, found.get());
       cachedBytes += found.get().getSerializedSize();
@@ -256,7 +263,10 @@ public final class ChangeCapture {
     return found;
   }
 
-  /** Call this at the start, after a rollback, and after raising the format level. */
+  /**
+   * Clears the asset cache and creates any missing VM triggers. Call this at startup, after a
+   * rollback, and after raising the format level.
+   */
   public void reload(int formatLevel, long clockMillis) {
     forgetAssets();
     vms.reload(formatLevel, clockMillis);

@@ -5,11 +5,11 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.lease.LeaseWriter;
 
 /**
- * Deletes expired rows, one batch for each entry that moves the clock.
+ * Deletes expired rows, one batch for each log entry that advances the cluster clock.
  *
- * <p>The state hash covers these rows, so the format level fixes which entry deletes which row.
- * Pruning less often would need a new level. But most entries find nothing to delete, and one query
- * for that costs much less than four deletions.
+ * <p>All replicas must delete the same rows at the same entry, so pruning less often would need a
+ * new format level. Most entries find nothing to delete, so one query checks that first, which
+ * costs much less than four DELETE statements.
  */
 public final class ExpiredRowPruner {
   /**
@@ -19,7 +19,7 @@ public final class ExpiredRowPruner {
 
   private static final int ROWS_BELOW_LEVEL_3_MAX = 256;
 
-  /** Low, because each upload may have thousands of parts. */
+  /** Uploads deleted per log entry. Low, because each upload may have thousands of parts. */
   private static final int UPLOADS_MAX = 2;
 
   private static final String OLD_REPLIES = " FROM replies WHERE recorded_at <= ?";
@@ -27,7 +27,7 @@ public final class ExpiredRowPruner {
   private static final String OLD_UPLOADS = " FROM uploads WHERE expires_at <= ?";
   private static final String OLD_RESERVATIONS = " FROM quota_reservations WHERE expires_at <= ?";
 
-  /** Parameter 3 is the clock, for uploads and reservations. */
+  /** Checks which tables have expired rows. Parameter 3 is the current cluster time. */
   private static final String DUE_WITHOUT_QUOTAS =
       "SELECT EXISTS (SELECT 1%s), EXISTS (SELECT 1%s), EXISTS (SELECT 1%s)"
           .formatted(OLD_REPLIES, OLD_RELEASES, OLD_UPLOADS + "3");

@@ -155,7 +155,7 @@ final class VmChangeCapture {
     return set.getHead().getEdit().getName().isEmpty() ? Event.EVENT_RESTORED : Event.EVENT_UPDATED;
   }
 
-  /** Empty unless ListVms shows the VM. */
+  /** Returns a VM's summary; empty if ListVms would not show the VM. */
   private Optional<VmSummary> summary(String name) {
     String head = vms.snapshots().newest(name).orElse("");
     return vms.live(name)

@@ -14,7 +14,10 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads which blobs are stored, reserved, kept and condemned. */
+/**
+ * Reads which blobs are stored, reserved by uploads, kept for backups or deleted assets, and
+ * condemned (marked for deletion).
+ */
 public final class BlobQueries {
   static final String CONDEMNED =
       "SELECT backend, location FROM blob_tombstones WHERE state = 1"
@@ -94,7 +97,7 @@ public final class BlobQueries {
     return blobs.reservation(id).filter(found -> found.live(clockMillis));
   }
 
-  /** Whether a blob is condemned. No asset can refer to it any more. */
+  /** Whether a blob is marked for deletion, so that no new asset can refer to it. */
   public boolean isCondemned(StorageBackend backend, String location) {
     return blobs.condemned(backend.getNumber(), location);
   }
@@ -105,9 +108,9 @@ public final class BlobQueries {
   }
 
   /**
-   * The given locations that no asset and no live reservation refers to, and that are neither
-   * condemned nor kept for a backup or a deleted asset, in the given order. Includes locations of
-   * deleted blobs, in case a file appears there again.
+   * Returns the orphans among the given locations, keeping their order. An orphan has no asset or
+   * unexpired reservation, is not marked for deletion, and is not kept for a backup or a deleted
+   * asset. Includes locations of deleted blobs, in case a file appears there again.
    *
    * @param locations a page of a store's listing; each is looked up
    */

@@ -9,7 +9,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Optional;
 
 /**
- * Records which blobs are reserved, condemned and deleted.
+ * Records which blobs are reserved, condemned (marked for deletion) and deleted.
  *
  * <p>A condemned blob can be deleted safely: it has no AVAILABLE or ERROR asset and no live
  * reservation, and can get none. {@code DeletionHandler} and {@code BlobHandler} check this before
@@ -152,7 +152,7 @@ public final class BlobRows {
     };
   }
 
-  /** Condemns a blob. The caller has checked that it is not needed. */
+  /** Marks a blob for deletion. The caller must have checked that it is not needed. */
   public void condemn(int backend, String location) {
     Optional<BlobName> name = BlobName.parse(location);
     sql.updateOne(

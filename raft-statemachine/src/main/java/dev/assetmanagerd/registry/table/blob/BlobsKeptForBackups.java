@@ -14,8 +14,8 @@ import java.util.List;
 /**
  * Records blobs that are kept only for backups.
  *
- * <p>When the last asset of a blob is deleted, the blob is kept instead of condemned. An asset may
- * use it again; the blob's record stays.
+ * <p>If a backup may refer to a blob whose last asset is deleted, the blob is recorded here instead
+ * of being marked for deletion. The record stays even if a new asset uses the blob.
  */
 public final class BlobsKeptForBackups {
 
@@ -31,7 +31,7 @@ public final class BlobsKeptForBackups {
           "T",
           "CREATE TABLE unlisted_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
 
-  /** Backups in progress count as well. */
+  /** Selects the number of the latest backup, including one that is still in progress. */
   private static final String LAST_BACKUP =
       "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
 
@@ -68,7 +68,10 @@ public final class BlobsKeptForBackups {
 
   private record Kept(String location, int backend, long lastBackup) {}
 
-  /** Keeps a blob without an asset, if there is a backup. Returns false if there is none. */
+  /**
+   * Keeps a blob whose last asset was deleted, if a backup may refer to it. Returns whether it is
+   * kept.
+   */
   @CanIgnoreReturnValue
   public boolean keepForBackups(int backend, String location, int formatLevel) {
     if (!FormatFeature.BACKUPS.isIn(formatLevel)) {
@@ -86,7 +89,7 @@ public final class BlobsKeptForBackups {
   }
 
   /**
-   * Whether the blob is kept for a backup or a deleted asset, or the same location in the
+   * Whether the blob is kept for a backup or a deleted asset. Also checks the same location in the
    * {@linkplain BlobRows#sibling sibling} backend.
    */
   public boolean isKept(int backend, String location, int formatLevel) {
@@ -121,7 +124,7 @@ public final class BlobsKeptForBackups {
         && !blobs.reserved(backend, location, time.clockMillis());
   }
 
-  /** Whether there is a backup, for which every blob that loses its last asset is kept. */
+  /** Whether a completed or running backup exists. */
   boolean anyBackup(int formatLevel) {
     return FormatFeature.BACKUPS.isIn(formatLevel)
         && sql.first(LAST_BACKUP, row -> true).isPresent();
@@ -132,8 +135,8 @@ public final class BlobsKeptForBackups {
   }
 
   /**
-   * Releases blobs that no backup can need any more. Condemns them unless an asset or an upload
-   * uses them.
+   * Releases blobs that no backup can need any more. Marks them for deletion unless an asset or an
+   * upload uses them.
    *
    * @param spareThrough images that were kept for backups up to this number stay in the store
    */
@@ -147,7 +150,8 @@ public final class BlobsKeptForBackups {
     int condemned = 0;
     for (Kept blob : some) {
       sql.updateOne(RELEASE, blob.location(), blob.backend());
-      // Recovery records protect the saves of VMs, which have unique names.
+      // The blobs of saves, which have unique locations, need not be spared: recovery records
+      // protect them.
       boolean spared =
           blob.lastBackup() <= spareThrough
               && BlobName.parse(blob.location()).filter(BlobName::isUnique).isEmpty();
@@ -166,7 +170,8 @@ public final class BlobsKeptForBackups {
   }
 
   /**
-   * Whether backups exist but none can refer to this new asset's blob. False while one is running.
+   * Whether backups exist but none can refer to this new asset's blob. False while a backup is
+   * running.
    */
   public boolean isNewToBackups(Asset asset, EntryContext time) {
     return anyBackup(time.formatLevel())

@@ -205,7 +205,7 @@ public final class DeletedAssetRows {
         .orElseThrow();
   }
 
-  /** The deletions that a command asks for, up to a limit. */
+  /** Lists up to {@code limit} deleted assets that the command should purge. */
   public List<Deletion> toPurge(PurgeDeleted command, long limit) {
     return command.getAssetId().isEmpty()
         ? sql.list(

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Remembers the content of each file that was registered by path, from the deletion of its asset
+ * Remembers the checksum of each file that was registered by path, from the deletion of its asset
  * until the file is gone. By then, its owner may have put another file at the same path.
  */
 public record DeletedPathChecksums(Sql sql, int formatLevel) {

@@ -85,7 +85,10 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         "SELECT location FROM former_blobs WHERE vm = ? ORDER BY location", row -> row.text(1), vm);
   }
 
-  /** The blobs that an erasure must remove although no kept save of the VM names them. */
+  /**
+   * Lists a VM's leftover blobs for its recovery record, up to a limit. They come from expired or
+   * deleted saves and unfinished uploads, and erasing the VM must delete them too.
+   */
   public List<String> formerForRecord(String vm) {
     if (!FormatFeature.LASTING_ERASURE.isIn(formatLevel)) {
       return List.of();

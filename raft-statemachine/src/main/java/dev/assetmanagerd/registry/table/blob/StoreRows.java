@@ -49,7 +49,7 @@ public final class StoreRows {
   /** An SQL condition that excludes assets at HTTP addresses. */
   public static final String STORED = "backend <> " + StorageBackend.STORAGE_BACKEND_HTTP_VALUE;
 
-  /** All blobs that must survive a move. */
+  /** An SQL query for all blobs that a move to another store must preserve. */
   public static final String NEEDED = needed("1");
 
   private static final String LEFT =
@@ -132,7 +132,10 @@ public final class StoreRows {
         limit);
   }
 
-  /** Some locations of any assets in the store, including damaged and deleted ones. */
+  /**
+   * Returns up to {@code limit} locations of blobs that an asset, a deleted asset or a backup
+   * needs.
+   */
   public List<String> neededLocations(int limit) {
     return sql.list(NEEDED + " LIMIT ?", row -> row.text(1), limit);
   }
@@ -170,7 +173,7 @@ public final class StoreRows {
     return sql.integer(OPEN + "direct", clockMillis);
   }
 
-  /** Open uploads that began before the last move finished. */
+  /** Counts the open uploads that began before the last store move finished. */
   public long formerUploads() {
     return exist ? sql.integer(OPEN + "id IN former_uploads", clockMillis) : 0;
   }

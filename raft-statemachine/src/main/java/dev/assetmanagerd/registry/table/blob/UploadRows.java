@@ -67,7 +67,7 @@ public final class UploadRows {
     return sql.list(OPEN_IDS, row -> row.text(1), clockMillis, checksum).stream().sorted().toList();
   }
 
-  /** Whether there is an upload that can expire. */
+  /** Whether any upload is recorded, including expired ones that have not been removed yet. */
   public boolean any() {
     return sql.first(ANY, row -> true).isPresent();
   }

@@ -56,14 +56,14 @@ public final class LeaseQueries {
   }
 
   /**
-   * Whether there is an expired lease or session that no command has ended. A session can expire
-   * without leases.
+   * Whether there is an expired lease or session that has not been removed yet. A session can
+   * expire without leases.
    */
   public boolean expiryDue() {
     return sql.first(EXPIRY_DUE, row -> true, clockMillis).isPresent();
   }
 
-  /** Number of expired leases that no command has ended, including those of expired sessions. */
+  /** Counts the expired leases that await removal, including those of expired sessions. */
   public int countExpired() {
     return Math.toIntExact(sql.integer(EXPIRED_LEASES, clockMillis));
   }

@@ -10,10 +10,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A row of {@code leases}, with the end of its session.
+ * A row of {@code leases}, with the expiry time of its session.
  *
- * @param ttlMillis lifetime after each renewal; 0 if the lease has no end of its own
- * @param endsAt end of the lease or of its session, on the cluster clock; null if there is none
+ * @param ttlMillis lifetime after each renewal; 0 if the lease has no TTL of its own
+ * @param endsAt expiry time of the lease or of its session, on the cluster clock; null if there is
+ *     none
  * @param sessionId null if the lease has no session
  */
 public record LeaseRow(
@@ -33,7 +34,7 @@ public record LeaseRow(
       " AND (l.expires_at IS NULL OR l.expires_at > ?)"
           + " AND (s.expires_at IS NULL OR s.expires_at > ?)";
 
-  /** A lease that may have expired. */
+  /** Finds a lease, even if it has expired. */
   public static Optional<LeaseRow> find(Sql sql, String id) {
     return sql.first(BY_ID, LeaseRow::fromRow, id);
   }
@@ -82,7 +83,7 @@ public record LeaseRow(
         row.textOrNull(7));
   }
 
-  /** An expired lease protects no asset and cannot be renewed. */
+  /** Whether the lease is unexpired. An expired lease protects no asset and cannot be renewed. */
   boolean live(long clockMillis) {
     return endsAt == null || endsAt > clockMillis;
   }

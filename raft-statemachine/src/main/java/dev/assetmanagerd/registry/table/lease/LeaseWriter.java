@@ -71,7 +71,7 @@ public final class LeaseWriter {
   /**
    * The lifetime of a lease.
    *
-   * @param ttlMillis 0 if the lease has no end of its own
+   * @param ttlMillis 0 if the lease has no TTL of its own
    * @param sessionId null if the lease has no session
    */
   public record Life(long ttlMillis, @Nullable String sessionId) {
@@ -80,7 +80,10 @@ public final class LeaseWriter {
     }
   }
 
-  /** Writes a lease, and updates {@code asset}, which must be AVAILABLE, to the stored values. */
+  /**
+   * Inserts a lease on an AVAILABLE asset. Updates the asset's lease count and access time, both in
+   * the database and in {@code asset}.
+   */
   public void grant(
       String leaseId, Asset.Builder asset, String acquiredBy, Life life, EntryContext time) {
     asset
@@ -142,7 +145,7 @@ public final class LeaseWriter {
     }
   }
 
-  /** The asset of a lease that was released lately. */
+  /** Returns the asset id of a lease that was released within the last hour of cluster time. */
   public Optional<String> released(String leaseId, long clockMillis) {
     return sql.first(REMEMBERED, row -> row.text(1), leaseId, clockMillis - REMEMBERED_MILLIS);
   }

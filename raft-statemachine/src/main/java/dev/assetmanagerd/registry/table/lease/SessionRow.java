@@ -28,7 +28,7 @@ public record SessionRow(
   private static final String PAGE =
       SELECT + " WHERE id > ? AND expires_at > ? ORDER BY id LIMIT ?";
 
-  /** A session that may have expired. */
+  /** Finds a session, even if it has expired. */
   public static Optional<SessionRow> find(Sql sql, String id) {
     return sql.first(BY_ID, SessionRow::fromRow, id);
   }
@@ -54,7 +54,10 @@ public record SessionRow(
         row.small(7));
   }
 
-  /** An expired session cannot be renewed, and its leases protect no assets. */
+  /**
+   * Whether the session is unexpired. An expired session cannot be renewed, and its leases protect
+   * no assets.
+   */
   public boolean live(long clockMillis) {
     return expiresAt > clockMillis;
   }

@@ -168,8 +168,9 @@ public final class QuotaAccounting {
   }
 
   /**
-   * Counts assets under their new labels, or returns the reason not to and changes nothing. Only
-   * the sum matters, so a label can move from one asset to another while its quota is full.
+   * Moves the usage of relabelled assets to the quotas of their new labels, and returns null. If a
+   * quota would be exceeded, changes nothing and returns a rejection. Only the net change matters,
+   * so a label can move from one asset to another while its quota is full.
    */
   public @Nullable Outcome relabel(List<Relabelled> assets, EntryContext time) {
     Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
@@ -218,7 +219,7 @@ public final class QuotaAccounting {
   }
 
   /**
-   * The result of an attempt to reserve.
+   * The result of an attempt to reserve quota for an upload.
    *
    * @param refusal null if it succeeded
    */
@@ -239,8 +240,9 @@ public final class QuotaAccounting {
   }
 
   /**
-   * Ensures that an upload has reserved at least its present size. Returns null if it has, or if
-   * there is no reservation. Expired reservations do not count, even if their rows still exist.
+   * Grows an upload's reservation, if it has one, to at least {@code sizeBytes}. Returns a
+   * rejection if that would exceed a quota; otherwise null. Expired reservations do not count, even
+   * if their rows still exist.
    */
   public @Nullable Outcome grown(String id, long sizeBytes, long expiresAt, EntryContext time) {
     if (!time.has(FormatFeature.QUOTAS)) {

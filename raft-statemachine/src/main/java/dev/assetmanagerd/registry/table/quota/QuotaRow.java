@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A quota, without its reservations. */
 public record QuotaRow(Key key, long maxBytes, long maxAssets, long usedBytes, long usedAssets) {
-  /** {@link #fromRow} reads them in this order. */
+  /** The columns to select from {@code quotas AS q}, in the order that {@link #fromRow} expects. */
   static final String COLUMNS =
       "q.kind, q.name, q.value, q.max_bytes, q.max_assets, q.used_bytes, q.used_assets";
 

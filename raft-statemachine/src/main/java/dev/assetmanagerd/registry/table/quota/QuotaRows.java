@@ -29,7 +29,10 @@ public final class QuotaRows {
   public static final String OWNED =
       "(owner = ?1 OR (owner >= ?1 || ' via ' AND owner < ?1 || ' via!'))";
 
-  /** Adds what callers have uploaded through agents before {@link FormatFeature#HOSTS}. */
+  /**
+   * A migration that recomputes the usage of each caller's quota. It includes uploads through
+   * agents, which were not counted before {@link FormatFeature#HOSTS}.
+   */
   public static final String RECOUNT_CALLERS =
       "UPDATE quotas SET (used_bytes, used_assets) = (SELECT CAST(total(size_bytes) AS INTEGER), count(*) FROM asset_owners JOIN assets ON id = asset_id WHERE status <> 3 AND "
           + OWNED.replace("?1", "quotas.name")
@@ -58,7 +61,8 @@ public final class QuotaRows {
   }
 
   /**
-   * The quotas that count an asset, always in the same order.
+   * Returns the quotas that apply to an asset with this owner and these labels, always in the same
+   * order.
    *
    * @param owner empty for none
    */

@@ -42,8 +42,8 @@ public final class AssetListing {
   public static final int LABELS_MAX = 64;
 
   /**
-   * The type is the driver only if it is this much rarer than the rarest label. Checking the type
-   * of a label's row is that much cheaper than looking up a label.
+   * A listing scans the index by type only if the type is this many times rarer than the rarest
+   * label. Checking the type of a label's row is that much cheaper than looking up a label.
    */
   private static final int TYPE_DRIVES_FACTOR = 8;
 
@@ -170,8 +170,8 @@ public final class AssetListing {
     }
 
     /**
-     * Uses scalar subqueries, which SQLite plans one by one. Planning a long join takes much
-     * longer.
+     * Adds a condition for each label. Uses scalar subqueries, which SQLite plans one by one.
+     * Planning a long join takes much longer.
      */
     void probes(List<CountedLabel> labels, String createdAt, String id) {
       for (CountedLabel label : labels) {

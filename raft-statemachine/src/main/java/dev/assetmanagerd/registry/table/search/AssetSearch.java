@@ -147,8 +147,8 @@ public final class AssetSearch {
         "SELECT a.number FROM %s WHERE a.status <> 3%s%s LIMIT %s"
             .formatted(orderedTable, after, order, filter.bind((offset + limit) * TRIED_PER_MATCH));
     List<String> page = ids(rowsOf(first) + " WHERE " + filter.condition(), limit);
-    // The index has the numbers, so SQLite reads only the rows of candidates. The plus sign keeps
-    // it from searching the index for each of them.
+    // The sort index contains the row numbers, so SQLite reads only the rows of candidates. The
+    // plus sign keeps it from searching the index for each of them.
     return page.size() == limit
         ? page
         : ids(all + " AND +a.number IN (" + candidates.get() + ")" + order, limit);
@@ -159,7 +159,10 @@ public final class AssetSearch {
     return "(" + numbers + ") AS n CROSS JOIN " + table + " ON a.number = n.number";
   }
 
-  /** The limits are bound last, so SQLite accepts all earlier parameters, used or not. */
+  /**
+   * Selects one page of asset ids. LIMIT and OFFSET are bound last, so that SQLite accepts all
+   * earlier parameters, used or not.
+   */
   private List<String> ids(String from, int limit) {
     String limited =
         "SELECT a.id FROM "

@@ -26,7 +26,7 @@ public final class SearchFilter {
   /** No text has this trigram. */
   private static final String NOWHERE = quoted(SearchIndex.trigramOfType(0));
 
-  /** Up to ?2 trigrams that begin with ?1. */
+  /** Selects up to {@code ?2} indexed trigrams that begin with {@code ?1}. */
   private static final String BEGINNING_WITH =
       """
       WITH RECURSIVE found (trigram) AS (SELECT ?1 UNION ALL

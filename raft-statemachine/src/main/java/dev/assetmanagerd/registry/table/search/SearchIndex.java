@@ -17,9 +17,9 @@ public final class SearchIndex {
       "id, name, status, size_bytes, created_at, last_accessed_at, checksum";
 
   /**
-   * Computes the rows from the assets. The text has no generated id, because short words would
-   * match its random characters. It ends with {@link #trigramOfType}, so each of its words, however
-   * short, begins a trigram.
+   * The SQL that computes the rows of {@code asset_texts}. The search text omits generated ids,
+   * because short words would match their random characters. The text ends with {@link
+   * #trigramOfType}, so each of its words, however short, begins a trigram.
    */
   static final String ROWS =
       """

@@ -94,7 +94,10 @@ public record RecoveryRecordRows(Sql sql, int formatLevel, long clockMillis) {
     return new VmVersionVectorRows(sql, formatLevel);
   }
 
-  /** Returns a version that will be in the VM's ancestry after its next change, but not before. */
+  /**
+   * Returns a version that will be in the VM's version vector after its next change, but not
+   * before.
+   */
   VmVersion nextVersion(String name) {
     return VmVersionVector.version(
         ancestry().epoch(),

@@ -126,7 +126,8 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * Whether this is the latest save of a managed VM, so that deleting it would roll the VM back.
+   * Whether this is the latest save of a managed VM (one that only its owner can save), so that
+   * deleting it would roll the VM back.
    */
   public boolean isHead(String id) {
     return keeper(id)
@@ -276,8 +277,9 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /**
-   * Lists the saves that the retention policy expires when this one is added. Checkpoints are kept,
-   * and so is the latest save that passed validation without doubts.
+   * Lists the saves that the retention policy expires when this one is added. Checkpoints are kept.
+   * If the agent's validation flagged the new save as suspect, the latest unflagged save is kept
+   * too.
    */
   public List<String> replacedBy(RegisterSetOrBuilder command) {
     SnapshotRecord next = command.getSnapshot();
@@ -372,7 +374,8 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
     if (!vm.getManaged()) {
       applyTtl(name);
       if (FormatFeature.VMS.isIn(formatLevel) && !name.isEmpty()) {
-        // Otherwise a later "vm undelete" would take one of them for the head.
+        // Mark the saves that expired with the VM as replaced. Otherwise a later "vm undelete"
+        // would take one of them for the head.
         endedWith(name).forEach(ended -> setKept(ended, false));
         VmRecord.Builder back = VmRows.undeleted(vm);
         if (vm.getOptions().getKeep() == 0) { // it was deleted before VMs had records

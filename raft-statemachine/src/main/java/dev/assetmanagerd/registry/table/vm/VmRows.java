@@ -35,7 +35,7 @@ import java.util.TreeMap;
 public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   public static final int DEFAULT_KEEP = 2;
 
-  /** A VM from before this table has an empty record until it changes. */
+  /** The table of VMs. A VM that predates it has an empty record until the VM next changes. */
   public static final TableDefinition TABLE =
       TableDefinition.table(
           FormatFeature.VMS,
@@ -238,7 +238,10 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return all;
   }
 
-  /** Begins the record of a new VM, which shares nothing with an earlier one of its name. */
+  /**
+   * Returns the initial record for a new VM, and expires the saves of any earlier VM with this
+   * name. The earlier VM's revision numbers, ended claims and former owners carry over.
+   */
   public VmRecord.Builder begin(String name, long wallSeconds) {
     VmRecord old = get(name);
     long revision = Math.max(1, old.getRevision());
@@ -255,7 +258,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
         .setOptions(VmOptions.getDefaultInstance());
   }
 
-  /** Distinguishes a VM from earlier and later ones of the same name. */
+  /** Returns an id that distinguishes a VM from earlier and later ones of the same name. */
   public static String uid(String name, VmRecordOrBuilder vm) {
     return VmLocationText.uid(name, vm.getFirstNumber(), vm.getCreatedAt());
   }
@@ -266,7 +269,8 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     VmRecord vm = get(name);
     VmVersionVector ancestry = recoveryRecords().ancestry().of(name);
     boolean truncated = vm.getEndedClaimsCount() >= MAX_ENDED_CLAIMS;
-    // If the VM descends from a state in which the claim held, then the registry has seen its end.
+    // Old claims drop out of the list of ended claims. A claim that is not current has also ended
+    // if the VM descends from a version in which that claim was held.
     boolean forgotten =
         truncated
             && vm.getClaim() != state.getClaim()
@@ -356,7 +360,10 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     put(name, vm.setEndsAt(end));
   }
 
-  /** Stores a VM. An unmanaged VM exists only as long as it has a retained or pending save. */
+  /**
+   * Stores a VM. An unmanaged VM (a name that only PublishSnapshot has used) exists only as long as
+   * it has a retained or pending save.
+   */
   public void put(String name, VmRecord.Builder vm) {
     long end = vm.getEndsAt();
     if (!vm.getManaged() && !vm.getDeleted()) {

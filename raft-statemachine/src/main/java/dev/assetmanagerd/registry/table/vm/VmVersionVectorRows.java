@@ -29,9 +29,9 @@ public record VmVersionVectorRows(Sql sql, int formatLevel) {
           "INSERT INTO vm_ancestry SELECT name, 0, sequence FROM vms");
 
   /**
-   * Begins an epoch if this is the first entry of its term. A copy of the registry may reach the
-   * same term, but not with the same entry, which has the leader's wall clock and random request
-   * ids.
+   * Starts a new epoch if this is the first log entry of its Raft term. A restored registry may
+   * reach the same term number, so the epoch is a hash that also covers the entry's wall-clock time
+   * and random request ids.
    */
   public void beginEpoch(LogEntry entry) {
     var hash =
@@ -70,7 +70,7 @@ public record VmVersionVectorRows(Sql sql, int formatLevel) {
     }
   }
 
-  /** Gives a VM the ancestry and the sequence number of a recovery record. */
+  /** Replaces a VM's version vector and sequence number with those of a recovery record. */
   public void replace(String name, VmVersionVector ancestry) {
     sql.update("UPDATE vms SET sequence = ? WHERE name = ?", ancestry.latest().getSequence(), name);
     sql.update("DELETE FROM vm_ancestry WHERE name = ?", name);
