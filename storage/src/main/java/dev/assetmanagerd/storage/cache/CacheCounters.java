@@ -30,7 +30,7 @@ public final class CacheCounters {
   /** Files in the cache that were damaged or unreadable. */
   public final LongAdder corrupt = new LongAdder();
 
-  /** Zeros that were not fetched. */
+  /** Zero bytes that fetches skipped instead of downloading. */
   public final LongAdder skippedBytes = new LongAdder();
 
   /** Bytes that were not fetched, because other files of the cache had them. */

@@ -45,9 +45,7 @@ final class CacheEntry {
     this.verified = verified;
   }
 
-  /**
-   * Whether the file was verified by its SHA-256, or by the sparse digest that the caller trusts.
-   */
+  /** Whether the file was verified by its SHA-256, or against the sparse digest {@code trusted}. */
   boolean satisfies(String trusted) {
     return sparseDigest.isEmpty() || sparseDigest.equals(trusted);
   }

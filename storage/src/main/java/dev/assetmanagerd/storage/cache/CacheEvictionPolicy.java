@@ -17,9 +17,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what to evict from the cache: quarantined files first, then by priority ({@link
- * CachePriority}), then the least recently used. Held and pinned files are never evicted. If a blob
- * would not fit anyway, nothing is evicted for it. Thread-safe.
+ * Decides what to evict from the cache: quarantined files first, then by priority
+ * ({@link CachePriority}), then the least recently used. It never evicts a file that a caller is
+ * using ("held") or that {@code PinnedBlobs} lists. If a blob would not fit anyway, nothing is
+ * evicted for it. Thread-safe.
  */
 final class CacheEvictionPolicy {
   private static final Duration POLL = Duration.ofMillis(100);
@@ -116,11 +117,11 @@ final class CacheEvictionPolicy {
   /**
    * A plan for freeing space.
    *
-   * @param victims can be evicted now
-   * @param busy could be evicted once fetched and released; a full list only if the victims are not
-   *     enough
-   * @param extra evicted as well, so that a cache full of small saves is not sorted for every new
-   *     one
+   * @param victims the files to evict, and the fetches to cancel, now
+   * @param busy files that cannot be evicted yet, because they are in use or still being fetched.
+   *     The list is complete only if the victims do not free enough space
+   * @param extra further files to evict, so that the next small blobs fit without sorting the whole
+   *     cache again
    */
   private record Choice(List<Occupant> victims, List<Occupant> busy, List<Occupant> extra) {}
 
@@ -203,7 +204,10 @@ final class CacheEvictionPolicy {
     return occupants.stream().mapToLong(Occupant::bytes).sum();
   }
 
-  /** Deletes all files that nobody needs, because the disk is full. Returns false if none exist. */
+  /**
+   * Frees space on a full disk by deleting quarantined files, blobs that no asset uses, and ready
+   * copies. Returns whether it deleted anything.
+   */
   boolean deleteSpares(Path directory) {
     boolean any = quarantine.clear();
     for (Sha256 digest : spares.unused(contents.digests())) {

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  *   lock                held by the one process that uses the directory
  * </pre>
  *
- * <p>Files are moved and unlinked, never changed: jails may have hard links to them. Thread-safe.
+ * <p>Files are moved and unlinked, never changed: VMs may have hard links to them. Thread-safe.
  */
 final class CacheFiles implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(CacheFiles.class);
@@ -66,7 +66,7 @@ final class CacheFiles implements AutoCloseable {
   }
 
   /**
-   * A file that was found under its digest.
+   * A cached blob that a scan of the directory found.
    *
    * @param usedBytes space that it takes on the disk
    */
@@ -170,7 +170,7 @@ final class CacheFiles implements AutoCloseable {
     return root.resolve(digest.location());
   }
 
-  /** Finds all files under digests. Everything else in the directory is left alone. */
+  /** Lists the cached blobs, that is, the files named after a digest. Ignores all other files. */
   List<Found> scan() throws IOException {
     List<Found> found = new ArrayList<>();
     for (Path shard : DurableFiles.list(root, "[0-9a-f][0-9a-f]")) {
@@ -244,8 +244,8 @@ final class CacheFiles implements AutoCloseable {
   }
 
   /**
-   * Renames a sealed file into place, and returns its modification time. Does not sync the
-   * directory.
+   * Renames a flushed, read-only file to its blob's path, and returns its modification time. Does
+   * not sync the directory.
    */
   long publish(Path sealed, Sha256 digest) throws IOException {
     Path target = path(digest);
@@ -260,7 +260,7 @@ final class CacheFiles implements AutoCloseable {
     Files.createDirectories(path(digest).resolveSibling(""));
   }
 
-  /** Syncs the directory of a published file. */
+  /** Syncs the directory that contains a blob, so that the blob's name survives a power cut. */
   void syncName(Sha256 digest) throws IOException {
     DurableFiles.syncDirectory(path(digest).resolveSibling(""));
   }

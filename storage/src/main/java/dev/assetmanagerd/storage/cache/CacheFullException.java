@@ -38,7 +38,9 @@ public final class CacheFullException extends IOException {
   }
 
   /**
-   * @param held the sizes of the files that could be evicted if nobody held them
+   * Creates the exception for a cache whose files are all needed.
+   *
+   * @param held the sizes of the files that could be evicted if no caller were using them
    */
   static CacheFullException inUse(String message, long missingBytes, Map<Sha256, Long> held) {
     CacheFullException full = new CacheFullException(Reason.ALL_IN_USE, message, null);
@@ -55,9 +57,10 @@ public final class CacheFullException extends IOException {
   }
 
   /**
-   * Whether there will be space when others have released their files.
+   * Whether the blob will fit once other callers have released the files that they are using.
    *
-   * @param own checksums of the blobs that the caller needs at the same time
+   * @param own checksums of the blobs that this caller also needs, which therefore cannot be
+   *     evicted
    */
   public boolean isTemporary(Collection<String> own) {
     return held.entrySet().stream()

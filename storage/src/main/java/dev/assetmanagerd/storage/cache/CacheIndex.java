@@ -25,9 +25,9 @@ import java.util.stream.Collectors;
  * ignored.
  *
  * <p>One line per file: digest, size, modification time in nanoseconds, last use in milliseconds,
- * and the sparse digest if the SHA-256 was not computed; then a line says how many there are.
- * Changes are appended after that one, so that saving them costs the same in a cache of any size.
- * For one thread at a time.
+ * and the sparse digest if the SHA-256 was not computed; an end line then gives the number of
+ * files. Changes are appended after the end line, so that saving them costs the same in a cache of
+ * any size. For one thread at a time.
  */
 final class CacheIndex {
   private static final String HEADER = "assetmanagerd cache 1";
@@ -110,12 +110,15 @@ final class CacheIndex {
           .map(Line::parse)
           .forEach(line -> lines.put(line.digest(), line));
     } catch (IllegalArgumentException e) {
-      // The files of the later lines are verified again.
+      // Ignore the rest of a damaged index. The files that it lists will be verified again.
     }
     return lines;
   }
 
-  /** Whether the next save should {@link #write} all lines. */
+  /**
+   * Whether the index must be rewritten rather than appended to, for example because it is missing
+   * or has too many appended lines.
+   */
   boolean wantsAll(int changedLines, int allLines) {
     return appended < 0
         || appended + changedLines > Math.max(MIN_APPENDED, allLines)

@@ -19,8 +19,8 @@ public enum CachePriority {
   AWAITED;
 
   /**
-   * Whether a blob of this priority may evict one of the other. Prefetched or leased blobs of equal
-   * priority may not, or they would evict each other forever.
+   * Whether a blob of this priority may evict a blob of priority {@code other}. Prefetched or
+   * leased blobs of equal priority may not, or they would evict each other forever.
    */
   boolean displaces(CachePriority other) {
     return this == AWAITED || other.compareTo(ORDINARY) <= 0 || other.compareTo(this) < 0;

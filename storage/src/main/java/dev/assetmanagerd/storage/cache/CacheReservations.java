@@ -21,8 +21,8 @@ import java.util.function.Function;
 
 /**
  * Reserved cache space for files that the caller writes while a VM waits, as in a save or resume.
- * It may evict any file that is neither held nor pinned. Closing it releases the reservation, but
- * deletes no files. Thread-safe.
+ * Reserving space may evict any file that is neither in use nor listed by {@code PinnedBlobs}.
+ * Closing this object releases the reservation, but deletes no files. Thread-safe.
  */
 public final class CacheReservations implements AutoCloseable {
   private static final long FEW_EXTENTS = 16_384;
@@ -90,8 +90,8 @@ public final class CacheReservations implements AutoCloseable {
   }
 
   /**
-   * Frees disk space until {@code bytes} fit, by deleting spare files first and then evicting
-   * others.
+   * Tries to make {@code bytes} available on the disk. First deletes quarantined files, unused
+   * blobs and ready copies, and then evicts other blobs.
    */
   public void freeDisk(long bytes) {
     if (missingOnDisk(bytes) > 0) {
@@ -138,8 +138,9 @@ public final class CacheReservations implements AutoCloseable {
 
   /**
    * Creates a temporary reflink for the caller to patch. Returns empty if that is unsupported, or
-   * if earlier patches have fragmented the source so much that a fresh copy is better. From half
-   * that limit on, each reflink gets a small share rewritten, so that small patches never reach it.
+   * if earlier patches have fragmented the source so much that a fresh copy is better. If the
+   * source has more than half of the allowed number of extents, a small part of the reflink is
+   * defragmented, so that a series of small patches stays below the limit.
    */
   public Optional<Path> newClone(Path source) throws IOException {
     long extents = FileExtents.count(source);
@@ -204,8 +205,8 @@ public final class CacheReservations implements AutoCloseable {
   }
 
   /**
-   * Saves the cache index now, so that the digests of adopted files survive a crash. A scrub needs
-   * them.
+   * Saves the cache index now, so that the digests of newly added files survive a crash. A scrub
+   * needs them.
    */
   public void saveIndex() {
     try {

@@ -43,7 +43,7 @@ final class CacheVerifier {
     return verify(entry, entry.sparseDigest, pace);
   }
 
-  /** Verifies a file by a sparse digest, or by its SHA-256 if that is empty. */
+  /** Verifies a file against {@code sparseDigest}, or against its SHA-256 if none is given. */
   Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
     return read(entry, sparseDigest, ByteSink.counting(pace));
   }
@@ -83,7 +83,10 @@ final class CacheVerifier {
     }
   }
 
-  /** Compares the CRC of a file if that is known, and else verifies it. */
+  /**
+   * Whether a file is intact. A matching CRC is enough. If the CRC is unknown or differs, the file
+   * is verified against its digest, and quarantined if it is damaged.
+   */
   boolean isRight(CacheEntry entry) throws IOException {
     if (entry.crc.isPresent() && crcOf(entry).equals(entry.crc)) {
       return true;

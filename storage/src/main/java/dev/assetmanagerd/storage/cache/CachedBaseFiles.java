@@ -92,7 +92,7 @@ final class CachedBaseFiles implements Closeable {
   /**
    * Fills a buffer with consecutive blocks of a base.
    *
-   * @param hashes those that the blocks must have
+   * @param hashes the expected hash of each block
    * @return false if the base is damaged, or its index is wrong
    */
   boolean read(BlockHashLookup.Place start, long[] hashes, ByteBuffer target) {

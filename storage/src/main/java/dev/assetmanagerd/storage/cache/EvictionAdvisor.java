@@ -26,7 +26,10 @@ public interface EvictionAdvisor {
   /** Returns those blobs that no VM can request any more, keeping their order. */
   List<Sha256> unused(List<Sha256> digests);
 
-  /** Deletes spare files outside the cache, because its disk is full. Returns whether it did. */
+  /**
+   * Deletes expendable files outside the cache, such as ready copies, from the full disk that holds
+   * {@code directory}. Returns whether that freed space.
+   */
   boolean deleteOnDiskOf(Path directory);
 
   /** Returns the eviction priority of a blob that {@link #unused} does not list. Must be fast. */

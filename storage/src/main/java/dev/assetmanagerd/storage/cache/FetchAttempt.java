@@ -34,12 +34,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One attempt to fetch the missing bytes of a blob from one source.
+ * One attempt to fetch the missing bytes of a blob from one source. An instance runs only once.
  *
- * <p>Once the source has started to send the first range, several ranges are fetched at a time, and
- * each is written to its place and hashed there. Its bytes are still in the page cache then.
- *
- * <p>A range that breaks off is resumed a few times. Use it once.
+ * <p>Once the source has started to send the first range, several ranges are fetched in parallel.
+ * Each is written at its offset in the file, and then hashed while it is still in the page cache.
+ * An interrupted range is resumed a few times.
  */
 final class FetchAttempt {
   private static final Logger log = LoggerFactory.getLogger(FetchAttempt.class);
@@ -48,9 +47,9 @@ final class FetchAttempt {
   private static final ParallelRequests REQUESTS = new ParallelRequests();
 
   /**
-   * A bucket gets this many times more requests, for ranges that are as much smaller. With more
-   * bytes in flight, a slow link would deliver the first range so late that the hosts waiting for
-   * it would give up.
+   * For an S3 source, the limit on parallel requests is multiplied by this factor, and the range
+   * size is divided by it. With more bytes in flight, a slow link would deliver the first range so
+   * late that the hosts waiting for it would give up.
    */
   static final int BUCKET_SPLIT = 4;
 
@@ -66,16 +65,16 @@ final class FetchAttempt {
   private final LongAdder received = new LongAdder();
   private final Set<ReadableByteChannel> open = ConcurrentHashMap.newKeySet();
 
-  /** Completes when the first bytes arrive, or fails with the first range. */
+  /** Completes when the first bytes arrive, or fails if the first range fails before that. */
   private final CompletableFuture<Boolean> answered = new CompletableFuture<>();
 
   private volatile boolean abandoned;
 
   /**
-   * @param partial the file so far; also gets what arrives before a failure
-   * @param file the same file, open for reading and writing. The caller closes it, which ends all
-   *     writes
-   * @param threads that ranges are read on
+   * @param partial the download so far. If this attempt fails, it keeps the completed ranges
+   * @param file the download's file, open for reading and writing. The caller closes it, which ends
+   *     all writes
+   * @param threads the pool that downloads the ranges
    */
   FetchAttempt(
       BlobSource source,
@@ -105,7 +104,7 @@ final class FetchAttempt {
    * Fetches all missing bytes.
    *
    * @param plan tells which blocks need not be fetched; null if there is no index
-   * @param deadlineNanos when to give up, by the clock
+   * @param deadlineNanos when to give up, as a value of {@code nanoClock}
    * @throws CacheDiskException if the local file failed
    * @throws InterruptedIOException if the deadline has passed
    * @throws IOException if the source failed
@@ -189,8 +188,9 @@ final class FetchAttempt {
   }
 
   /**
-   * Starts fetching and hashing a part. An oversized part is hashed later, or that would look like
-   * a stall.
+   * Starts fetching and hashing a range in the background. A range larger than the configured size
+   * is left for the caller to hash, because the long hashing would be mistaken for a stalled
+   * download.
    */
   private Future<Optional<PartialBlob.Range>> begin(BlobRangeRequest part) throws IOException {
     try {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One fetch of one blob, and all callers that wait for it. Each of them gets its own hold on the
- * file.
+ * file, which prevents eviction until the caller releases it.
  *
  * <p>A running fetch continues even if all callers give up. So a blob that takes longer than any
  * caller waits is still fetched, and a later request finds it or joins the fetch. Thread-safe.
@@ -71,7 +71,10 @@ final class InFlightFetch {
     this.task = task;
   }
 
-  /** Starts the fetch. Returns false if all callers have given up before. */
+  /**
+   * Marks the fetch as started. Returns false if it has already ended, for example because all
+   * callers gave up.
+   */
   synchronized boolean begin() {
     begun = true;
     return !ended;

@@ -201,7 +201,10 @@ final class InFlightFetches implements AutoCloseable {
     }
   }
 
-  /** Creates a new exception for each waiting caller, so that none changes another's. */
+  /**
+   * Converts the failure of a fetch to an exception for one waiting caller. Most types are copied,
+   * so that callers do not modify a shared instance.
+   */
   private static IOException failure(ExecutionException e) {
     Throwable cause = e.getCause();
     if (cause instanceof CacheFullException full) {

@@ -7,7 +7,7 @@ public interface LocalBlob extends AutoCloseable {
   /** Returns the complete, verified file. It must not be written to. */
   Path path();
 
-  /** Whether the file was made for this holder, who may move it away. */
+  /** Whether the file was created only for this caller, who may therefore move it elsewhere. */
   default boolean isMovable() {
     return false;
   }

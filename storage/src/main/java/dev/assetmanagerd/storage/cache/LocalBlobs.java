@@ -41,7 +41,7 @@ public interface LocalBlobs {
   }
 
   /**
-   * Returns the blob only if it is already here and verified.
+   * Returns the blob only if it is already on this host and verified.
    *
    * @throws WrongBytesException if the blob has another size
    */
@@ -65,7 +65,7 @@ public interface LocalBlobs {
    * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and
    * fetched again when it is next needed.
    *
-   * @return false if it was damaged; true if it is right or not here
+   * @return false if it was damaged; true if it is intact or not on this host
    */
   boolean verify(Sha256 digest) throws IOException;
 
@@ -78,10 +78,16 @@ public interface LocalBlobs {
    */
   void quickCheck(Sha256 digest) throws IOException;
 
-  /** Whether the blob was here at the last check. Makes no I/O, and does not count as a use. */
+  /**
+   * Whether the blob is recorded as being on this host. Does no I/O, and does not update its time
+   * of last use.
+   */
   boolean has(Sha256 digest);
 
-  /** Returns the file of a blob if it is on the disk. It is neither held nor counted as used. */
+  /**
+   * Returns the file of a blob if it is on the disk. Does not protect it from eviction or update
+   * its time of last use.
+   */
   Optional<Path> peek(Sha256 digest);
 
   /** Whether the file of a blob is here and hidden from other users, as the files of saves are. */
@@ -102,7 +108,8 @@ public interface LocalBlobs {
   void evict(Sha256 digest);
 
   /**
-   * Deletes the files of these blobs, and all damaged copies. Returns false if somebody holds one.
+   * Deletes the files of these blobs, and all quarantined files. Returns false if one of the blobs
+   * remains, because it is in use.
    */
   default boolean erase(Collection<Sha256> digests) {
     digests.forEach(this::evict);

@@ -4,7 +4,10 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import java.util.Collection;
 import java.util.Set;
 
-/** Knows which blobs must stay in the cache although nobody holds their file. Thread-safe. */
+/**
+ * Knows which blobs must stay in the cache even if no caller is using their files, such as leased
+ * ones. Thread-safe.
+ */
 @FunctionalInterface
 public interface PinnedBlobs {
   PinnedBlobs NONE = digests -> Set.of();

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Cache space that a thread has reserved for a blob that it is writing. */
 final class ReservedCacheSpace {
-  /** Null for an upload, whose digest is not known yet. */
+  /** The digest of the blob; null if it is not known yet, as for an upload or a save. */
   final @Nullable Sha256 digest;
 
   final long bytes;

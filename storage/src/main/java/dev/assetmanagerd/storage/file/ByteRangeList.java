@@ -7,8 +7,9 @@ import java.util.Objects;
 import java.util.RandomAccess;
 
 /**
- * A compact list of byte ranges, backed by one array. A scattered diff has hundreds of thousands,
- * and many VMs may be saved at once. For one thread until it is complete.
+ * A compact list of byte ranges, backed by one array. Memory matters, because a diff snapshot can
+ * have hundreds of thousands of ranges, and many VMs may be saved at once. Not thread-safe while it
+ * is being modified.
  */
 public final class ByteRangeList extends AbstractList<Data> implements RandomAccess {
   private long[] bounds = new long[0];

@@ -18,14 +18,18 @@ import java.util.stream.IntStream;
 public final class Defragmenter {
   private static final long MIN_WINDOW_BYTES = 1 << 20;
 
-  /** Larger files get larger windows, which bounds the memory. */
+  /**
+   * Fragmentation is counted in at most this many equal sections ("windows") of a file, to bound
+   * memory use.
+   */
   private static final int MAX_WINDOWS = 4096;
 
   private Defragmenter() {}
 
   /**
-   * Copies about {@code maxBytes} from a file to the same offsets in its clone. Holes stay. After a
-   * failure, the caller deletes the clone.
+   * Rewrites about {@code maxBytes} of the most fragmented data in {@code clone}, by copying it
+   * from the same offsets in {@code source}. Preserves holes. After a failure, the caller must
+   * delete the clone.
    */
   public static void rewrite(Path source, Path clone, long maxBytes) throws IOException {
     long size = Files.size(source);
@@ -51,7 +55,10 @@ public final class Defragmenter {
     }
   }
 
-  /** Only extents that touch can be joined, so holes do not count. */
+  /**
+   * Returns the numbers of the fragmented windows, the worst first. Counts only boundaries between
+   * adjacent extents, because extents separated by a hole cannot be joined.
+   */
   private static List<Integer> worstWindows(Path file, long size, long windowBytes)
       throws IOException {
     int[] seams = new int[MAX_WINDOWS];

@@ -33,7 +33,7 @@ record DirectIoFile(FileChannel channel, ByteBuffer buffer) implements Closeable
    */
   private static final Set<String> FILE_SYSTEMS = Set.of("ext4", "xfs");
 
-  /** Limits the memory outside the heap. */
+  /** Limits the number of open files, because each has a buffer outside the heap. */
   private static final Semaphore PERMITS = new Semaphore(8);
 
   private static final Queue<ByteBuffer> FREE = new ConcurrentLinkedQueue<>();
@@ -67,7 +67,10 @@ record DirectIoFile(FileChannel channel, ByteBuffer buffer) implements Closeable
         .slice(0, BUFFER_BYTES);
   }
 
-  /** Call it once, when nobody uses the buffer. */
+  /**
+   * Closes the file and returns its buffer to the pool. Call it only once, after the buffer's last
+   * use.
+   */
   @Override
   public void close() throws IOException {
     FREE.add(buffer.clear());

@@ -7,8 +7,8 @@ import java.util.Optional;
 /**
  * File system details from {@code statfs} that the JDK does not expose.
  *
- * @param type its magic number
- * @param inodes 0 if it has no fixed number of them, like btrfs
+ * @param type the magic number of the file system type
+ * @param inodes the total number of inodes; 0 if there is no fixed number, as on btrfs
  */
 public record DiskStat(long type, long inodes, long freeInodes) {
   private static final long EXT = 0xEF53L;
@@ -21,7 +21,7 @@ public record DiskStat(long type, long inodes, long freeInodes) {
   private static final int FREE_FILES = 6;
   private static final int WORDS = 32;
 
-  /** Asks the file system of a path. Empty if that fails, or the C library cannot be called. */
+  /** Calls {@code statfs} for a path. Empty if that fails, or the C library cannot be called. */
   public static Optional<DiskStat> of(Path path) {
     LibC libC = LibC.INSTANCE;
     long[] words = new long[WORDS];

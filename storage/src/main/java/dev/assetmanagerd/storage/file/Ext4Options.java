@@ -5,7 +5,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Reads the effective options of an ext4. Unlike the mount table, they include its defaults. */
+/**
+ * Reads the effective options of an ext4 file system. Unlike the mount table, they include its
+ * defaults.
+ */
 public final class Ext4Options {
   public static final String REMEDY = "write 0 to /sys/fs/ext4/DEVICE/extent_max_zeroout_kb";
 
@@ -26,7 +29,7 @@ public final class Ext4Options {
     }
   }
 
-  /** False if the options cannot be read. */
+  /** Whether the mount options disable delayed allocation. False if they cannot be read. */
   public static boolean lacksDelayedAllocation(Path file) {
     try {
       List<String> options = read("/proc/fs/ext4", file, "options");

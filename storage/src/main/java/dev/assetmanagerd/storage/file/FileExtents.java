@@ -81,7 +81,10 @@ public final class FileExtents {
     }
   }
 
-  /** Whether ordinary, written blocks cover these sorted ranges. Flushes the file. */
+  /**
+   * Whether all of these sorted ranges lie in written extents, with no holes, preallocated blocks
+   * or special flags. Flushes the file.
+   */
   public static boolean areWritten(Path file, List<Data> ranges) {
     try (Cursor extents = new Cursor(file)) {
       for (Data range : ranges) {
@@ -100,9 +103,10 @@ public final class FileExtents {
   }
 
   /**
-   * Returns the pages in which two files of one size may differ: all but their common holes and the
-   * blocks that they share. Nobody may be able to write to either file. Empty unless both are on
-   * one XFS; elsewhere, equal addresses need not mean equal bytes.
+   * Returns the page ranges in which two files of equal size may differ, that is, everything except
+   * common holes and shared blocks. The caller must ensure that neither file can be written to. The
+   * result is absent unless both are on the same XFS file system, because elsewhere equal disk
+   * addresses need not mean equal content.
    */
   public static Optional<List<Data>> differences(Path first, Path second) {
     try (Cursor ofFirst = new Cursor(first);

@@ -16,13 +16,19 @@ import org.jspecify.annotations.Nullable;
  * @param key identifies the inode
  */
 public record FileVersion(@Nullable Object key, long size, FileTime time) {
-  /** Changes when the file is written or replaced, but not when it gets another hard link. */
+  /**
+   * Reads a version that changes when the file is written or replaced, but not when it gets another
+   * hard link.
+   */
   public static FileVersion of(Path file) throws IOException {
     BasicFileAttributes now = Files.readAttributes(file, BasicFileAttributes.class);
     return new FileVersion(now.fileKey(), now.size(), now.lastModifiedTime());
   }
 
-  /** Also changes with links and permissions, and if a writer restores the modification time. */
+  /**
+   * Reads a version based on the inode's change time. It also detects changes of links and
+   * permissions, and writes after which the modification time was restored.
+   */
   public static FileVersion strict(Path file) throws IOException {
     Map<String, Object> now = Files.readAttributes(file, "unix:fileKey,size,ctime");
     return new FileVersion(

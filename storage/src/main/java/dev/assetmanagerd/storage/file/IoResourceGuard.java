@@ -10,9 +10,10 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Guards a resource, such as an open file, that {@link IoRunner} use one at a time. Closing the
- * guard releases the resource. If a step is still using it, the release is deferred until that step
- * ends, because closing a file on which another thread hangs would hang too.
+ * Guards a resource, such as an open file, that the calls ("steps") of an {@link IoRunner} use one
+ * at a time. Closing the guard releases the resource. If a step is still using it, the release is
+ * deferred until that step ends, because closing a file on which another thread hangs would hang
+ * too.
  *
  * <p>Thread-safe.
  */

@@ -40,11 +40,12 @@ public interface IoRunner {
   /**
    * Runs a step and waits for it.
    *
-   * @param what the step does, for messages, like {@code write}
-   * @param step may still be running when this has thrown. Until it has ended, nobody else may use
-   *     what it uses, see {@link IoResourceGuard}
-   * @param late gets the result if the caller no longer waits for it
-   * @throws IOException from the step, or because it takes too long
+   * @param what describes the step in messages, like {@code write}
+   * @param step may still be running after a timeout. Its files and buffers must not be used until
+   *     it ends, see {@link IoResourceGuard}
+   * @param late receives the result for clean-up, if it arrives after the caller has stopped
+   *     waiting
+   * @throws IOException if the step fails or times out
    */
   <T> T run(String what, IoCall<T> step, Consumer<? super T> late) throws IOException;
 
@@ -72,7 +73,10 @@ public interface IoRunner {
    */
   long maxUnflushedBytes();
 
-  /** Whether staged files are renamed into blobs. If not, they are temporary and need no flush. */
+  /**
+   * Whether the files written through this runner become blobs by being renamed. If not, they are
+   * temporary and need no flush.
+   */
   default boolean keepsFiles() {
     return true;
   }

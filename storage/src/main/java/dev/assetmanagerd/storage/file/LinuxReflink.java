@@ -7,7 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 
-/** {@code ioctl(FICLONE)}: XFS, btrfs, and NFS 4.2 over one of them. */
+/**
+ * Creates reflinks with {@code ioctl(FICLONE)}, which works on XFS, btrfs, and NFS 4.2 exports of
+ * either.
+ */
 final class LinuxReflink implements Reflink {
   private static final NativeLong FICLONE = new NativeLong(0x40049409L);
 

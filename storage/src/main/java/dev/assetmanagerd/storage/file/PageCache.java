@@ -26,8 +26,8 @@ public final class PageCache {
   }
 
   /**
-   * Starts to read scattered ranges all at once. One by one, each would wait for the disk, and the
-   * kernel would read ahead into the gaps.
+   * Asks the kernel to load these ranges in the background. If they were read one by one, each
+   * would wait for the disk, and read-ahead would also load the gaps between them.
    */
   public static void prefetch(Path file, List<SparseFiles.Data> ranges) {
     var unused = advise(file, ranges, WILLNEED);

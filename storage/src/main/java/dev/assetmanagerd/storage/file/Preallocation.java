@@ -29,7 +29,7 @@ public final class Preallocation {
    * Allocates {@code bytes} for a file, creating it if necessary. On file systems without
    * preallocation, only checks that the space is currently free.
    *
-   * @return false if the disk lacks the space; the file may have a part of it then
+   * @return false if the disk lacks the space; part of it may have been allocated anyway
    */
   public static boolean tryAllocate(Path file, long bytes) throws IOException {
     FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE).close();

@@ -23,7 +23,10 @@ public final class SparseAppender implements ByteSink {
     this(file, sizeBytes, null);
   }
 
-  /** Given a path, uses direct I/O for a large file. The caller must then call {@link #release}. */
+  /**
+   * Creates an appender that uses direct I/O for a large file if {@code path} is not null. The
+   * caller must then call {@link #release}.
+   */
   public SparseAppender(FileChannel file, long sizeBytes, @Nullable Path path) {
     this.writes = new DirectIoWriter(file, path);
     this.file = file;
@@ -48,7 +51,10 @@ public final class SparseAppender implements ByteSink {
     appendedBytes += bytes;
   }
 
-  /** Gives the file its full size. More bytes may follow. */
+  /**
+   * Writes any buffered data, and extends the file over trailing zeros. Appending may continue
+   * afterwards.
+   */
   public void finish() throws IOException {
     if (fileBytes < appendedBytes) {
       writeAt(ByteBuffer.allocate(1), appendedBytes - 1);
@@ -64,8 +70,9 @@ public final class SparseAppender implements ByteSink {
   private void writeAt(ByteBuffer data, long position) throws IOException {
     if (position - fileBytes >= LARGE_HOLE_BYTES) {
       writes.endRun();
-      // XFS reserves blocks behind the end of a growing file, and they would fill the hole.
-      // Truncating frees them, but Java truncates only a file that is longer.
+      // XFS preallocates blocks past the end of a growing file, and they would fill the hole.
+      // Truncating frees them. Append a byte first, because Java skips a truncation that would not
+      // shorten the file.
       SparseFiles.writeAll(file, ByteBuffer.allocate(1), fileBytes);
       file.truncate(fileBytes);
     }

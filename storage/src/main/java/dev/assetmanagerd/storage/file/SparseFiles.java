@@ -45,8 +45,8 @@ public final class SparseFiles {
   private static final int MAX_KNOWN_PARTS = 10_000;
 
   /**
-   * A file modified more recently than this is not cached, because it could change again with the
-   * same timestamp.
+   * The data ranges of a file changed more recently than this are not cached, because the file
+   * could change again with the same timestamp.
    */
   private static final Duration SETTLED = Duration.ofSeconds(2);
 
@@ -145,7 +145,7 @@ public final class SparseFiles {
   /**
    * Like {@link #copy(Path, Path)}.
    *
-   * @param progress is told which part of the data has been written, from 0 to 1
+   * @param progress receives the fraction of the data written so far, from 0 to 1
    */
   public static long copy(Path source, Path target, DoubleConsumer progress) throws IOException {
     try (FileChannel in =

@@ -12,7 +12,8 @@ import java.util.Optional;
  *
  * <p>Follows the registries of special-purpose addresses (RFC 6890). In IPv6, only the range that
  * is assigned for public use is allowed, so ranges that are defined later are refused. An IPv6
- * address with an IPv4 address inside is checked as that one, or refused.
+ * address that embeds an IPv4 address is refused, except with NAT64, where the IPv4 address is
+ * checked.
  */
 final class AllowedAddressRules {
   private enum Use {
@@ -87,7 +88,7 @@ final class AllowedAddressRules {
   }
 
   /**
-   * Returns why the address is forbidden; empty if it is allowed. The text does not have the
+   * Returns why the address is forbidden; empty if it is allowed. The text does not reveal the
    * address.
    */
   Optional<String> objection(InetAddress address) {

@@ -9,8 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Resolves names and refuses forbidden addresses in one step. The client only connects to addresses
- * from here, so no second look-up can return another one.
+ * Resolves host names and refuses forbidden addresses in one step. The HTTP client connects to
+ * exactly the addresses that were checked, which prevents DNS rebinding.
  */
 final class FilteringDnsResolver implements DnsResolver {
   private static final Logger log = LoggerFactory.getLogger(FilteringDnsResolver.class);

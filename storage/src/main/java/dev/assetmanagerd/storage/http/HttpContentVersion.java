@@ -38,7 +38,10 @@ record HttpContentVersion(long sizeBytes, String etag, String lastModified) {
         sizeBytes.getAsLong(), etag.startsWith("\"") ? etag : "", answer.header("Last-Modified"));
   }
 
-  /** Returns whether this may be the same content: no value that both have differs. */
+  /**
+   * Returns whether both may describe the same content: the sizes match, and so do the ETags and
+   * modification times where both are known.
+   */
   boolean agreesWith(HttpContentVersion other) {
     return sizeBytes == other.sizeBytes
         && (etag.isEmpty() || other.etag.isEmpty() || etag.equals(other.etag))
@@ -60,12 +63,12 @@ record HttpContentVersion(long sizeBytes, String etag, String lastModified) {
     return answer.status() == 200 ? length(answer) : group(answer, "total");
   }
 
-  /** Returns the offset at which the part begins. */
+  /** Returns the offset of the first byte in the response's {@code Content-Range}, if any. */
   static OptionalLong from(Answer answer) {
     return group(answer, "from");
   }
 
-  /** Returns the offset of the last byte of the part. */
+  /** Returns the offset of the last byte in the response's {@code Content-Range}, if any. */
   static OptionalLong to(Answer answer) {
     return group(answer, "to");
   }

@@ -133,10 +133,11 @@ final class HttpExchanges implements AutoCloseable {
   }
 
   /**
-   * Sends a request with credentials, which must not follow a redirect to another server.
+   * Sends a request whose headers depend on the URL, so that a redirect does not leak credentials
+   * to another server.
    *
-   * @param headers for the first address, and for each one that a redirect leads to
-   * @param form the body; null for none
+   * @param headers returns the headers for the original URL and for each redirect target
+   * @param form the body, which is never sent to another server; null for none
    */
   Answer send(
       String method,
@@ -167,7 +168,10 @@ final class HttpExchanges implements AutoCloseable {
         Kind.REFUSED, location, "redirects more than " + MAX_REDIRECTS + " times", null);
   }
 
-  /** Checks the target's address if it resolves here. Otherwise only the proxy can check it. */
+  /**
+   * Rejects a proxied request whose host resolves to a forbidden address. If this machine cannot
+   * resolve the host, the check is left to the proxy.
+   */
   private void checkAddressIfKnown(HttpLocation target) throws ForbiddenAddressException {
     try {
       var unused = resolver.resolve(target.host());

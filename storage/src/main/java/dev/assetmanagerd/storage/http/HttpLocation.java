@@ -127,7 +127,7 @@ record HttpLocation(URI uri) {
     return uri.toString();
   }
 
-  /** Returns the canonical form of an address. IPv4 addresses inside IPv6 are refused. */
+  /** Returns the canonical form of a bracketed IPv6 address. IPv4-mapped addresses are refused. */
   static String canonicalIpv6(String bracketed) {
     try {
       InetAddress address = InetAddress.getByName(bracketed);

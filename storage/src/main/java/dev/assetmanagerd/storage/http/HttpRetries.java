@@ -16,11 +16,11 @@ import java.util.Random;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** Repeats the requests for one response while the server is busy or cannot be reached. */
+/** Retries an HTTP request while the server is busy or cannot be reached. */
 final class HttpRetries {
   static final int MAX_IN_A_ROW = 3;
 
-  /** No request is repeated later than this after the first. */
+  /** No retry starts once this much time has passed since the first attempt. */
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   interface Attempt {

@@ -56,8 +56,8 @@ public final class WebClient implements AutoCloseable {
   }
 
   /**
-   * Returns the canonical form of a URL that the rules allow. Its addresses are checked only when
-   * it is read.
+   * Checks that a URL is allowed, and returns its canonical form. The host's IP addresses are
+   * checked only when a request is sent.
    */
   public URI check(String url) throws InvalidLocationException {
     return exchanges.parse(url).uri();
@@ -81,7 +81,10 @@ public final class WebClient implements AutoCloseable {
         });
   }
 
-  /** Like {@link #get}, but sends a form. */
+  /**
+   * Posts a URL-encoded form, and returns the response, whatever its status is. The caller closes
+   * it.
+   */
   public WebResponse post(String url, String form) throws IOException {
     HttpLocation location = exchanges.parse(url);
     return WebResponse.of(

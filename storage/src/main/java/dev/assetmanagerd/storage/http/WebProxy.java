@@ -44,7 +44,7 @@ public record WebProxy(URI url, List<String> except) {
     return credentials;
   }
 
-  /** Leaves out the password. */
+  /** Returns the proxy's host and port, without its credentials. */
   @Override
   public String toString() {
     return host().toHostString();

@@ -45,7 +45,7 @@ public final class BlockHashLookup implements Closeable {
   private int lastFound = -1;
 
   /**
-   * @param scratch an empty file, which is deleted
+   * @param scratch an empty file for the list of blocks; deleted on closing at the latest
    */
   public BlockHashLookup(Path scratch) throws IOException {
     this.list = FileChannel.open(scratch, READ, WRITE, DELETE_ON_CLOSE);

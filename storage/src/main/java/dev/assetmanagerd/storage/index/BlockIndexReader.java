@@ -17,7 +17,7 @@ public final class BlockIndexReader {
   private long leftInRecord;
   private boolean zeros;
 
-  /** The caller closes the stream. */
+  /** Reads and checks the index's header. The caller closes the stream. */
   public BlockIndexReader(InputStream source, long blobBytes) throws IOException {
     this.in = new DataInputStream(new CheckedInputStream(new BufferedInputStream(source), crc));
     this.blobBytes = blobBytes;

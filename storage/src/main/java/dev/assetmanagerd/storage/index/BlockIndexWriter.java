@@ -11,8 +11,8 @@ import java.util.zip.CheckedOutputStream;
 import java.util.zip.Checksum;
 
 /**
- * Writes a {@link BlockIndex} from a stream of the blob's content. Until {@link #finish}, nothing
- * is written for the first 4 MiB. Not thread-safe.
+ * Writes a {@link BlockIndex} from a stream of the blob's content. Output is buffered, so for a
+ * blob under 4 MiB nothing is written until {@link #finish}. Not thread-safe.
  */
 public final class BlockIndexWriter extends ZeroBlockSplitter {
   private static final int BUFFER_BYTES = 32 << 10;
@@ -23,7 +23,7 @@ public final class BlockIndexWriter extends ZeroBlockSplitter {
 
   private int zeroBlocks;
 
-  /** The caller closes the stream. */
+  /** Starts an index on {@code target}. The caller closes the stream. */
   public BlockIndexWriter(OutputStream target) throws IOException {
     out =
         new DataOutputStream(
@@ -55,7 +55,7 @@ public final class BlockIndexWriter extends ZeroBlockSplitter {
     hashes.putLong(hash);
   }
 
-  /** Appends all blocks of another index, and checks its end. */
+  /** Appends all blocks of another index, and verifies that index's blob size and CRC. */
   public void append(BlockIndexReader part) throws IOException {
     while (part.hasNext()) {
       long hash = part.next();
@@ -77,12 +77,15 @@ public final class BlockIndexWriter extends ZeroBlockSplitter {
     hashes.clear();
   }
 
-  /** Writes the rest. Call it once. */
+  /** Writes the buffered hashes and the trailer, and flushes the stream. Call it once. */
   public void finish() throws IOException {
     finish(sizeBytes());
   }
 
-  /** Like {@link #finish()}, if other indexes were appended. */
+  /**
+   * Like {@link #finish()}, but takes the blob's size, which the writer does not know after
+   * appending other indexes.
+   */
   public void finish(long blobBytes) throws IOException {
     endBlock();
     endRecord();

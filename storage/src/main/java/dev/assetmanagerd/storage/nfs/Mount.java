@@ -27,7 +27,10 @@ public record Mount(
     return NFS_TYPES.contains(type);
   }
 
-  /** Like {@code file system of type nfs4, mounted from server:/export at /mnt}. */
+  /**
+   * Describes the mount for messages, like {@code file system of type nfs4, mounted from
+   * server:/export at /mnt}.
+   */
   public String description() {
     return "file system of type " + type + ", mounted from " + source + " at " + mountPoint;
   }

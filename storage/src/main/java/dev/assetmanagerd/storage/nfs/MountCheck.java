@@ -83,7 +83,7 @@ public final class MountCheck {
     return current;
   }
 
-  /** Formats the device number as the mount table does. The kernel packs both numbers into one. */
+  /** Returns a file's device number as {@code major:minor}, the format of the mount table. */
   private static String device(Path real) throws IOException {
     long packed = ((Number) Files.getAttribute(real, "unix:dev")).longValue();
     return device(packed);

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** The mounts that this process sees, in the order in which they were made. */
 final class MountTable {
-  /** Reading it works even if a file server hangs. */
+  /** The kernel's mount table, which can be read even if a file server hangs. */
   private static final Path SOURCE = Path.of("/proc/self/mountinfo");
 
   private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
@@ -35,10 +35,10 @@ final class MountTable {
   }
 
   /**
-   * Takes lines in the format of proc(5).
+   * Parses the lines of {@code /proc/self/mountinfo}, as described in proc(5).
    *
-   * @param lines one character per byte
-   * @throws IOException when one of them is not of that format
+   * @param lines decoded as ISO 8859-1, with one character per byte
+   * @throws IOException if a line is malformed
    */
   static MountTable parse(List<String> lines) throws IOException {
     List<Mount> mounts = new ArrayList<>();
@@ -79,7 +79,7 @@ final class MountTable {
   }
 
   /**
-   * Decodes characters like blanks, which are written as three octal digits. The result is UTF-8.
+   * Replaces octal escapes, such as the one for a space, and decodes the resulting bytes as UTF-8.
    */
   private static String unescaped(String field) {
     String bytes =
@@ -93,12 +93,12 @@ final class MountTable {
   }
 
   /**
-   * Finds the mount that a file is on.
+   * Finds the mount that a file is on. Because mounts can hide each other, it prefers the innermost
+   * enclosing mount with the file's device number. If none has that number, it returns the
+   * innermost enclosing mount.
    *
-   * @param real its path, without symbolic links
-   * @param device of the file, {@code major:minor}. A later mount may hide earlier ones. So the
-   *     innermost mount above the file with this device counts, or the innermost of all if none has
-   *     it
+   * @param real the file's path, without symbolic links
+   * @param device the file's device number, {@code major:minor}
    */
   Optional<Mount> of(Path real, String device) {
     List<Mount> innermostFirst = new ArrayList<>(mounts);

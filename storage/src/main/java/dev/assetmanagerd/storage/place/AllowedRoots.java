@@ -16,8 +16,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directories that files may be placed in. A path is followed one component at a time, so that
- * no symbolic link in it leads out of them.
+ * The configured directories ("allowed roots") below which files may be placed. A path is followed
+ * one component at a time, so that no symbolic link in it leads out of them.
  */
 final class AllowedRoots {
   private static final Set<PosixFilePermission> PERMISSIONS =
@@ -39,7 +39,8 @@ final class AllowedRoots {
   }
 
   /**
-   * Returns the root that a directory is under, going by its name.
+   * Returns the allowed root that contains a directory. Compares only the paths, without resolving
+   * links.
    *
    * @param directory absolute and normalised
    */
@@ -54,11 +55,13 @@ final class AllowedRoots {
   }
 
   /**
-   * Opens a directory without symbolic links, and creates it if it is missing.
+   * Opens a directory below an allowed root, and optionally creates it. Follows a symbolic link
+   * only if no untrusted user can change it and it stays within the allowed roots.
    *
    * @param directory absolute and normalised
-   * @param held gets the directory and those above it, up to the root
-   * @param created gets the directories that were created, outer ones first; null to create none
+   * @param held receives the handles of the directory and its ancestors, up to the allowed root
+   * @param created receives the directories that were created, parents first; null to create none
+   *     below the allowed root
    */
   PathHandle enter(Path directory, PathHandles held, @Nullable List<Created> created)
       throws IOException {

@@ -44,7 +44,9 @@ final class ContentIdAttribute {
 
   private static final int MAX_COMPARED = 1000;
 
-  /** The kernel has written most pages of a file that has not changed for this long. */
+  /**
+   * The kernel has written back most dirty pages of a file that has been unchanged for this long.
+   */
   private static final Duration SETTLED = Duration.ofMinutes(1);
 
   private ContentIdAttribute() {}
@@ -108,8 +110,8 @@ final class ContentIdAttribute {
   }
 
   /**
-   * Stamps a file that this process's user owns and can write to. Does nothing if the content has
-   * no name, or the file system has no extended attributes.
+   * Stamps a file that this process's user owns and can write to. Does nothing if {@code content}
+   * is empty, or the file system has no extended attributes.
    */
   static void put(Path file, String content) {
     if (content.isEmpty()) {

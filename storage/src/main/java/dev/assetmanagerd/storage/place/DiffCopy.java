@@ -37,7 +37,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
   /** A range, and its offset in the copy. */
   public record Part(long start, long end, long offset) {}
 
-  /** Describes all data of a plain file. */
+  /** Returns a view of an ordinary file that covers all its data ranges. Copies nothing. */
   public static DiffCopy whole(Path file) throws IOException {
     return new DiffCopy(file, SparseFiles.findData(file), Files.size(file));
   }
@@ -76,7 +76,10 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
     return parts(ranges, index -> ranges.get(index).start());
   }
 
-  /** Whether the file is as long as a reflink or a copy of these ranges. */
+  /**
+   * Whether the copy has the size of the original file, as a reflink does, or the total size of the
+   * ranges, as a plain copy does.
+   */
   public boolean hasExpectedSize() throws IOException {
     long size = Files.size(path);
     return size == sizeBytes || size == DiffRanges.bytes(ranges);
@@ -95,7 +98,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
    * Copies these ranges into a new file, then rereads the source to detect changes. Returns the CRC
    * of the copy; empty if the source has changed.
    *
-   * @param earlier diffs to merge in beneath this one, the oldest first
+   * @param earlier older diffs to include, the oldest first. Where ranges overlap, the newest wins
    */
   public OptionalInt copyTo(Path target, List<DiffCopy> earlier) throws IOException {
     Map<Path, List<Part>> sources = new HashMap<>(Map.of(path, inPlace(ranges)));
@@ -166,7 +169,7 @@ public record DiffCopy(Path path, List<Data> ranges, long sizeBytes) {
         Cursor.advance(in, source.getValue().iterator()).ifPresent(cursors::add);
       }
 
-      // Single pages share a buffer, because each write is a system call.
+      // Collect small ranges in one buffer, because each write is a system call.
       long at = 0;
       while (!cursors.isEmpty()) {
         Cursor one = cursors.remove();

@@ -67,7 +67,7 @@ public final class DiffRanges {
     return left;
   }
 
-  /** Returns the parts of some ranges that lie outside of others. */
+  /** Returns the parts of {@code ranges} that {@code others} does not cover. */
   public static List<Data> without(List<Data> ranges, List<Data> others) {
     List<Data> left = new ByteRangeList();
     int next = 0;

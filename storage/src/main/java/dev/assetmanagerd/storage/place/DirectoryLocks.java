@@ -45,7 +45,7 @@ final class DirectoryLocks {
   /**
    * Waits until all earlier requests for the same directory have ended.
    *
-   * @param wanted equal for requests for the same files
+   * @param wanted identifies the requested files, so that a retry can be recognised
    * @param awaited whether the caller still waits; only asked on this thread
    * @throws InterruptedIOException if the caller gives up while waiting
    */

@@ -28,11 +28,11 @@ interface FileCopier extends AutoCloseable {
   /**
    * Creates the copies, but need not flush them.
    *
-   * @return the files that were ready, so that the caller did not wait for them
+   * @return the files for which a ready copy was available without waiting
    */
   Set<Path> copy(List<Copy> copies) throws IOException;
 
-  /** Ends the request, after its staging directory was removed. */
+  /** Cleans up after the request. Called once its staging directory has been removed. */
   @Override
   default void close() {}
 }

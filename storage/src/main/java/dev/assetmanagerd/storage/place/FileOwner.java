@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.place;
 
 /**
- * Owner of a file, by numbers, because the users of jailed VMs usually have no names.
+ * The owner of a file. Uses numeric ids, because the users of jailed VMs usually have no names.
  *
  * @param uid 0 to 2147483647
  * @param gid 0 to 2147483647

@@ -35,7 +35,8 @@ import java.util.function.Consumer;
  *       none appears, and new directories are removed.
  *   <li>Requests can be repeated. A link to the same source stays, and so does a separate file with
  *       the right content, permissions and (if given) owner. A writable file whose content has
- *       changed is replaced atomically, unless its item has an origin. Processes that have the old
+ *       changed is replaced atomically, unless {@code PlacementItem.origin} is set. Processes that
+ *       have the old
  *       file open keep it; others that open the path get the requested content.
  *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never
  *       mistakes a partial file for a complete one.
@@ -54,7 +55,10 @@ import java.util.function.Consumer;
  * one wins.
  */
 public final class FilePlacer {
-  /** The manifest of the set in a directory. A request without one may not replace files there. */
+  /**
+   * The file name of a set's manifest. If a directory holds a set, only a request that includes a
+   * manifest may replace files in it.
+   */
   public static final String MANIFEST = "set.json";
 
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
@@ -76,9 +80,9 @@ public final class FilePlacer {
   }
 
   /**
-   * Also makes large copies in advance.
+   * Creates a placer that also uses ready copies.
    *
-   * @param copies has the same roots; the caller closes it
+   * @param copies must have the same allowed roots; the caller closes it
    */
   public FilePlacer(List<Path> allowedRoots, Clock clock, ReadyCopies copies) {
     this(allowedRoots, clock, Reflink.ofPlatform(), Optional.of(copies));
@@ -92,16 +96,17 @@ public final class FilePlacer {
   }
 
   /**
-   * Checks whether a directory is allowed by its name, without accessing the file system.
+   * Checks that a directory's path is valid and below an allowed root, without accessing the file
+   * system.
    *
-   * @throws PlacementException when not
+   * @throws PlacementException if it is not
    */
   public void checkTarget(Path targetDirectory) throws PlacementException {
     PlacedFileNames.checkDirectory(targetDirectory);
     roots.rootOf(targetDirectory.normalize());
   }
 
-  /** Returns whether a directory is itself an allowed root, going by its name. */
+  /** Returns whether a directory is itself an allowed root, without resolving links. */
   public boolean isRoot(Path directory) {
     return roots.all().contains(directory.normalize());
   }
@@ -112,7 +117,7 @@ public final class FilePlacer {
     return new VmFiles(roots, directory.normalize());
   }
 
-  /** Returns the copies that are made in advance; empty if none are. */
+  /** Returns the manager of ready copies; empty if this placer does not use them. */
   public Optional<ReadyCopies> copies() {
     return copies;
   }
@@ -134,10 +139,10 @@ public final class FilePlacer {
   }
 
   /**
-   * Places and removes small files in the first root that exists, so that the JVM has compiled this
-   * code before a VM waits for it.
+   * Places and removes small files in the first allowed root that exists, so that the JVM has
+   * compiled this code before a VM waits for it.
    *
-   * @param again asked before each round
+   * @param again returns whether to run another round
    */
   public void warmUp(BooleanSupplier again) throws IOException {
     Optional<Path> root = roots.all().stream().filter(Files::isDirectory).findFirst();

@@ -53,9 +53,9 @@ final class FileStager {
   }
 
   /**
-   * A file that is ready.
+   * A file that is ready to be renamed into place.
    *
-   * @param temp its path; null if the right file is already in place
+   * @param temp its path in the staging directory; null if the right file is already in place
    */
   record Staged(PlacementMethod method, @Nullable Path temp, long sizeBytes) {}
 
@@ -74,11 +74,11 @@ final class FileStager {
       Optional<FileOwner> owner) {}
 
   /**
-   * Creates the files. May be called once.
+   * Creates the files in the staging directory. May be called once.
    *
-   * @param directory will have the files
-   * @param name of the directory for messages
-   * @param present the names of the items that the directory has
+   * @param directory the target directory
+   * @param name the target directory's path as shown in messages
+   * @param present the file names that already exist in the target directory
    * @return the files in the order of the items
    */
   List<Staged> stage(List<PlacementItem> items, Path directory, Path name, Set<String> present)
@@ -107,7 +107,7 @@ final class FileStager {
 
   private Staged stage(PlacementItem item, Path target, Path name, boolean present)
       throws IOException {
-    // The owner of the directory may replace the file at any time, so it is held while it is
+    // The owner of the directory may replace the file at any time, so it is held open while it is
     // checked.
     try (PathHandle held = present ? PathHandle.ofAny(target, name) : null) {
       Inode existing = held == null ? null : held.inode();
@@ -220,8 +220,9 @@ final class FileStager {
   }
 
   /**
-   * Stamps a copy, flushing it first so that a power cut cannot leave the stamp without the data.
-   * Small copies are skipped: comparing them on a repeated request is cheaper than always flushing.
+   * Labels a copy with its content id (its "stamp"), flushing it first so that a power cut cannot
+   * leave the stamp without the data. Small copies that would need a flush are skipped: comparing
+   * them on a repeated request is cheaper than always flushing.
    *
    * @param durable whether no flush is needed, as for a ready copy or a reflink
    */
@@ -305,8 +306,8 @@ final class FileStager {
   }
 
   /**
-   * Returns whether a file belongs to the guest alone. If it had other links, writes would change
-   * those, too.
+   * Returns whether a file can serve as the guest's writable copy: it has the requested owner and
+   * permissions, and no other hard links that would see the guest's writes.
    */
   private boolean isGuestsOwn(Inode existing, Set<PosixFilePermission> permissions) {
     return existing.links() == 1
@@ -375,7 +376,7 @@ final class FileStager {
 
   private static void give(Path temp, FileOwner owner) throws IOException {
     try {
-      // The group first: afterwards the file belongs to another user.
+      // Set the group first, while this process still owns the file.
       Files.setAttribute(temp, "unix:gid", owner.gid(), LinkOption.NOFOLLOW_LINKS);
       Files.setAttribute(temp, "unix:uid", owner.uid(), LinkOption.NOFOLLOW_LINKS);
     } catch (FileSystemException e) {

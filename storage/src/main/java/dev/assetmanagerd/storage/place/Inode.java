@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * The file or directory at a path. Symbolic links are not followed.
  *
  * @param path where it was found; valid as long as nobody replaces it
- * @param attributes from one system call, because a VM waits for dozens of these
+ * @param attributes read in one system call, because preparing a VM inspects dozens of inodes
  */
 record Inode(Path path, Map<String, Object> attributes) {
   private static final String NAMES = "unix:mode,uid,gid,nlink,size,fileKey,ctime,lastModifiedTime";

@@ -59,10 +59,10 @@ final class PathHandle implements AutoCloseable {
   }
 
   /**
-   * Holds the file or directory at a path, which may lead through another held path.
+   * Opens a handle to a file or directory. The path may start with the path of another handle.
    *
-   * @param name for messages
-   * @throws NoSuchFileException if there is nothing
+   * @param name the path to show in messages
+   * @throws NoSuchFileException if the path does not exist
    */
   static PathHandle of(Path path, Path name) throws IOException {
     LibC libC = LIB_C;
@@ -113,9 +113,9 @@ final class PathHandle implements AutoCloseable {
   }
 
   /**
-   * Returns its kind and attributes.
+   * Reads the type and attributes of the file or directory.
    *
-   * @throws NoSuchFileException if it could not be held and has disappeared
+   * @throws NoSuchFileException if this handle has no descriptor, and its path no longer exists
    */
   Inode inode() throws IOException {
     return descriptor < 0

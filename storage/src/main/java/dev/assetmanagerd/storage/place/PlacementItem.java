@@ -11,8 +11,9 @@ import java.nio.file.Path;
  * @param mode how the file will be used
  * @param secret whether only the VM's user may read it
  * @param extendTo the size to which a copy is extended, if larger than its source
- * @param origin if not empty, no file is replaced. An existing file whose origin begins with this
- *     text stays, with all that the VM has written to it. Any other fails the request
+ * @param origin what the file is created from, to be recorded on it; may be empty. If it is set, an
+ *     existing file whose recorded origin begins with this text is kept, with all that the VM has
+ *     written to it. Any other existing file fails the request
  */
 public record PlacementItem(
     PlacementSource source,

@@ -15,7 +15,7 @@ public sealed interface PlacementProbeResult {
   record Usable(Path root, PlacementMethod readOnly, PlacementMethod writable)
       implements PlacementProbeResult {}
 
-  /** It does not exist, and will be created on first use. */
+  /** The allowed root does not exist, and will be created on first use. */
   record Missing(Path root) implements PlacementProbeResult {}
 
   /**

@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One running request. Everything is created in a staging directory first, and only then renamed.
- * Directories are looked up once and held. Not thread-safe.
+ * One running request to place files. All files are created in a staging directory first, and only
+ * then renamed into place. Directories are looked up once and held open. Not thread-safe.
  */
 final class PlacementRequest {
   private static final Logger log = LoggerFactory.getLogger(PlacementRequest.class);
@@ -35,7 +35,7 @@ final class PlacementRequest {
   /**
    * A file or directory that this request has created.
    *
-   * @param path path through a held directory
+   * @param path its path through the open descriptor of its parent directory
    */
   record Created(Path path, Inode inode) {}
 
@@ -46,7 +46,10 @@ final class PlacementRequest {
   private final BooleanSupplier awaited;
   private final Consumer<VmFiles> confirm;
 
-  /** Directories first, outer before inner, then files. */
+  /**
+   * What this request has created, in order of creation. After a failure, it is removed in reverse
+   * order.
+   */
   private final List<Created> created = new ArrayList<>();
 
   PlacementRequest(
@@ -68,7 +71,8 @@ final class PlacementRequest {
    * Places the items.
    *
    * @param directory absolute and normalised
-   * @param abandonedBefore temporary files that have not changed since belong to a dead process
+   * @param abandonedBefore temporary files last changed before this time are deleted as leftovers
+   *     of a dead process
    */
   List<PlacedFile> run(Path directory, List<PlacementItem> items, FileTime abandonedBefore)
       throws IOException {

@@ -28,17 +28,20 @@ public sealed interface PlacementSource {
 
     /**
      * Returns the {@link ContentIdAttribute} for copies of this file: its checksum, and the version
-     * of the file that they were made from. A restore may keep the inode and the modification time,
-     * but not the change time. That is left out if the file has hard links, because each new link
-     * changes it.
+     * of the file that they were made from. The version includes the change time, because restoring
+     * the file from a backup may keep its inode and modification time. The change time is left out
+     * if the file has hard links, because each new link changes it.
      */
     String stamp() throws IOException {
       return stamp(false);
     }
 
     /**
-     * @param verified whether the copy was verified against its checksum. It then stays valid if
-     *     only the source's change time changes, as with its first hard link
+     * Returns the {@code ContentIdAttribute} value for a copy of this file; empty if the checksum
+     * is unknown.
+     *
+     * @param verified whether the copy was verified against its checksum. The value then omits the
+     *     source's change time, so that it stays valid when the source gets its first hard link
      */
     String stamp(boolean verified) throws IOException {
       if (content.isEmpty()) {
@@ -60,7 +63,10 @@ public sealed interface PlacementSource {
       return !content.isEmpty() && String.valueOf(path.getFileName()).startsWith(content);
     }
 
-    /** Returns the stamps of copies that were made from the file as it is now. */
+    /**
+     * Returns the {@code ContentIdAttribute} values that a copy of the file's current version can
+     * have.
+     */
     List<String> validStamps() throws IOException {
       return content.isEmpty() ? List.of() : List.of(stamp(true), stamp(false));
     }

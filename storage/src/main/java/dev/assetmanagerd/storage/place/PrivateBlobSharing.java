@@ -23,7 +23,7 @@ public final class PrivateBlobSharing {
       PosixFilePermissions.fromString(FileModes.SECRET);
   static final Set<PosixFilePermission> OWNER_WRITES = PosixFilePermissions.fromString("rw-------");
 
-  /** With an ACL, the bits of the group show its mask. */
+  /** The mode of a secret blob that has an ACL. The group bits then show the ACL's mask. */
   private static final Set<PosixFilePermission> WITH_ACL =
       PosixFilePermissions.fromString("r--r-----");
 
@@ -77,12 +77,12 @@ public final class PrivateBlobSharing {
   public record Reader(Path link, OptionalInt uid) {}
 
   /**
-   * Revokes read access from all users except those whose links still exist. Returns false, and
-   * changes nothing, while the file has other links: a VM is being prepared, or its directory was
-   * renamed.
+   * Revokes read access from all users except those {@code readers} whose hard links still exist.
+   * Returns false, and changes nothing, if the file has links that are not listed, as when a VM is
+   * being prepared or its directory was renamed.
    *
-   * @param blob its name in the cache, which may be gone
-   * @param identity of the file
+   * @param blob the file's path in the cache, which may no longer exist
+   * @param identity the file's id, from {@code VmFiles.identity}
    */
   public static synchronized boolean keepOnly(Path blob, String identity, List<Reader> readers)
       throws IOException {

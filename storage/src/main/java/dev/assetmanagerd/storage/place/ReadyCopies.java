@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Copies of large files that wait to be moved into a VM's directory, for file systems without
- * reflinks. They are in a {@linkplain ReadyCopyDirectory directory} of each root, so moving one
- * takes no time, whatever its size.
+ * reflinks. They are in a {@linkplain ReadyCopyDirectory directory} under each allowed root, so
+ * moving one takes no time, whatever its size.
  *
  * <p>All large copies are made by {@link ReadyCopyJobs}, on threads of their own. If a caller gives
  * up, its copy is finished, and the next caller gets it. Each copy is given away once.
@@ -38,11 +38,15 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReadyCopies implements AutoCloseable {
   /**
-   * Files with less data are copied on the caller's thread, without a flush, if no copy is ready.
+   * Files with fewer data bytes than this are copied on the caller's thread, without a flush, if no
+   * copy is ready.
    */
   public static final long LARGE_BYTES = 16 << 20;
 
-  /** Files with less data get no ready copies, because copying them is as fast as finding one. */
+  /**
+   * Files with fewer data bytes than this get no ready copies, because copying them is as fast as
+   * finding one.
+   */
   public static final long MIN_BYTES = 2 << 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadyCopies.class);
@@ -127,12 +131,12 @@ public final class ReadyCopies implements AutoCloseable {
     return jobs.timeLeft(contents);
   }
 
-  /** Returns the root above a VM's directory. */
+  /** Returns the allowed root that contains a VM's directory. */
   public Path rootOf(Path target) throws PlacementException {
     return roots.rootOf(target.normalize());
   }
 
-  /** Returns the roots that exist. */
+  /** Returns the allowed roots that exist on disk. */
   public List<Path> roots() {
     return roots.all().stream().filter(Files::isDirectory).toList();
   }
@@ -141,7 +145,7 @@ public final class ReadyCopies implements AutoCloseable {
    * Makes copies until this many are ready, and blocks meanwhile. Makes none if the file is small
    * or can be cloned, or if the disk has no space for them.
    *
-   * @param target a root or a directory below it; VMs below that root get the copies
+   * @param target an allowed root or a directory below it; VMs below that root get the copies
    */
   public void keep(int count, Path target, PlacementSource.OfFile source) throws IOException {
     keep(count, target, source, "", () -> true);
@@ -200,7 +204,7 @@ public final class ReadyCopies implements AutoCloseable {
     inEachDirectory("check the copies of images", ReadyCopyDirectory::deleteStale);
   }
 
-  /** Returns the number of copies that requests wait for now. */
+  /** Returns the number of unfinished copies that requests are waiting for. */
   public int waiting() {
     return jobs.claimed();
   }
@@ -240,9 +244,10 @@ public final class ReadyCopies implements AutoCloseable {
   }
 
   /**
-   * Deletes the copies on the disk of a directory, and stops those that are made ahead there.
+   * Deletes the ready copies on the same file system as {@code other}, and cancels the copy jobs
+   * there that no VM has asked for.
    *
-   * @return whether that frees space
+   * @return whether any copy was deleted or cancelled
    */
   public boolean deleteOnDiskOf(Path other) {
     AtomicBoolean freed = new AtomicBoolean();
@@ -263,7 +268,10 @@ public final class ReadyCopies implements AutoCloseable {
     void run(ReadyCopyDirectory directory) throws IOException;
   }
 
-  /** A failure in one directory is only logged, so that the others are still served. */
+  /**
+   * Runs a task on each directory of ready copies. An I/O failure is only logged, so that the other
+   * directories are still processed.
+   */
   private void inEachDirectory(String what, DirectoryTask task) {
     for (ReadyCopyDirectory directory : directories.values()) {
       try {
@@ -276,7 +284,7 @@ public final class ReadyCopies implements AutoCloseable {
     }
   }
 
-  /** Ends unfinished copies. */
+  /** Stops the running copy jobs and unlocks the directories. Finished copies stay on disk. */
   @Override
   public void close() {
     jobs.close();

@@ -104,7 +104,8 @@ final class ReadyCopyConsumer implements FileCopier {
     }
     ready.jobs().awaitOneMore(directory, missing, awaited);
     for (Copy copy : copies) {
-      // Another caller may be quicker, or the source may keep changing.
+      // Retry, because another request may take the copy first, or a change of the source may
+      // invalidate it.
       for (int retries = 0; !directory.move(copy.source(), copy.file()); retries++) {
         withoutWaiting.remove(copy.file());
         if (retries == MAX_RETRIES) {

@@ -86,7 +86,9 @@ final class ReadyCopyDirectory implements AutoCloseable {
     return found;
   }
 
-  /** Returns whether this process or another one may have left copies in a root. */
+  /**
+   * Returns whether this process or another one may have left ready copies under an allowed root.
+   */
   static boolean isIn(Path root) {
     return Files.isDirectory(root.resolve(PREFIX + 0), LinkOption.NOFOLLOW_LINKS);
   }
@@ -132,7 +134,10 @@ final class ReadyCopyDirectory implements AutoCloseable {
     return Files.createSymbolicLink(path.resolve(NOTE + UUID.randomUUID()), staging.toRealPath());
   }
 
-  /** Returns whether files can be moved to a staging directory: both are under one mount. */
+  /**
+   * Returns whether ready copies can be renamed into {@code staging}, which requires it to be on
+   * the same mount.
+   */
   boolean reaches(Path staging) {
     try {
       Files.delete(Files.createLink(staging.resolve("probe"), lock.path()));
@@ -178,7 +183,10 @@ final class ReadyCopyDirectory implements AutoCloseable {
     return false;
   }
 
-  /** Returns the stamp of a copy; empty if somebody has changed or taken the copy. */
+  /**
+   * Returns the {@code ContentIdAttribute} of a copy; empty if somebody has changed or taken the
+   * copy.
+   */
   private static String stampOf(Path copy) throws IOException {
     Inode inode;
     try {
@@ -228,7 +236,7 @@ final class ReadyCopyDirectory implements AutoCloseable {
     }
   }
 
-  /** Writes something. If the disk is full, deletes all finished copies and tries again. */
+  /** Runs a write. If the disk is full, deletes all finished copies and tries again. */
   @CanIgnoreReturnValue
   <T> T withFreeSpace(Writing<T> writing) throws IOException {
     try {

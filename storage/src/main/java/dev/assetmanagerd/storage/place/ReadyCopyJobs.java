@@ -30,7 +30,7 @@ final class ReadyCopyJobs implements AutoCloseable {
   }
 
   /**
-   * Makes one copy ahead and waits for it.
+   * Makes one ready copy that no VM has asked for yet, and waits for it.
    *
    * @param missing how many more copies are wanted, including those that are being made
    * @param wanted polled; the job is cancelled when it returns false
@@ -142,8 +142,8 @@ final class ReadyCopyJobs implements AutoCloseable {
   }
 
   /**
-   * Whether a queued job should still run. If its caller gave up, one copy is always made for the
-   * retry, but further ones only if the disk has space.
+   * Whether a queued job should still run. If its caller gave up, it runs only if no ready copy
+   * exists for the caller's retry, or the disk has space for another.
    */
   private boolean isWanted(ReadyCopyJob copy) throws IOException {
     synchronized (this) {

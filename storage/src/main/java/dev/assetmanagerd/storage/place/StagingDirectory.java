@@ -127,7 +127,7 @@ final class StagingDirectory implements AutoCloseable {
   /**
    * Removes what requests of dead processes left in a directory. Failures are only logged.
    *
-   * @param abandonedBefore files that have not changed since belong to a dead process
+   * @param abandonedBefore only temporary files last changed before this time are removed
    */
   static void sweep(Path parent, FileTime abandonedBefore) {
     try (DirectoryStream<Path> temps = Files.newDirectoryStream(parent, PlacedFileNames::isTemp)) {
@@ -184,8 +184,8 @@ final class StagingDirectory implements AutoCloseable {
   }
 
   /**
-   * Removes files through open directories, so that nothing is removed if the directory is replaced
-   * by a link.
+   * Empties a directory using directory descriptors, so that replacing it with a symbolic link
+   * cannot redirect the deletions.
    */
   private static void removeFilesIn(Path directory) throws IOException {
     Path name = directory.getFileName();

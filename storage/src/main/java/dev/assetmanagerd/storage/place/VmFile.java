@@ -160,7 +160,8 @@ public final class VmFile {
         disk.type().equals("ext4")
             && Ext4Options.mayFillGaps(held.path())
             && nonZeroBytes() < dataBytes();
-    // A preallocation may leave no trace. With dioread_lock alone that is only a warning, because
+    // We cannot always tell whether the file was preallocated, so a suspect diff is rejected if
+    // delayed allocation is off. The mount option dioread_lock alone causes only a warning, because
     // it is the default on some hosts, where nearly every correct diff would be rejected.
     if (mayHaveAddedZeros
         && (Ext4Options.lacksDelayedAllocation(held.path()) || seemsPreallocated())) {
@@ -173,14 +174,18 @@ public final class VmFile {
   }
 
   /**
-   * Known after {@link #findExactHoles}. Nothing tells a gap that ext4 has filled from pages that
-   * the guest has zeroed.
+   * Whether ext4 may have filled holes in this diff with zeros, which would look like pages that
+   * the guest has zeroed. Valid only after {@link #findExactHoles}.
    */
   public boolean mayHaveAddedZeros() {
     return mayHaveAddedZeros;
   }
 
-  /** If all its gaps were small, a preallocation has become one range at the start of the file. */
+  /**
+   * Whether the file shows signs of preallocation: unwritten extents, or a data range at offset 0
+   * that contains zero pages. The latter remains if ext4 has filled all gaps in the preallocated
+   * space.
+   */
   private boolean seemsPreallocated() throws IOException {
     Data first = data().get(0);
     return FileExtents.hasUnwritten(held.path())
@@ -224,7 +229,7 @@ public final class VmFile {
     return SparseCrc.of(held.path());
   }
 
-  /** Creates a copy without zeros that only this process's user can read, and returns its CRC. */
+  /** Creates a sparse copy that only this process's user can read, and returns its CRC. */
   @CanIgnoreReturnValue
   public int copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(PrivateBlobSharing.OWNER_WRITES));
@@ -240,7 +245,10 @@ public final class VmFile {
     }
   }
 
-  /** Describes all data of this file, for reading it while it is held. */
+  /**
+   * Returns a view of all data ranges of this file. It is valid until the {@code VmFiles} is
+   * closed.
+   */
   public DiffCopy whole() throws IOException {
     return new DiffCopy(held.path(), data(), sizeBytes());
   }
@@ -264,8 +272,8 @@ public final class VmFile {
   }
 
   /**
-   * Whether no process has it open or mapped. Only then does the kernel grant a write lease, which
-   * for another user's file takes CAP_LEASE.
+   * Whether no process has the file open or mapped. Only then does the kernel grant a write lease,
+   * which for another user's file takes CAP_LEASE.
    */
   public boolean isUnused() {
     LibC libC = LibC.INSTANCE;

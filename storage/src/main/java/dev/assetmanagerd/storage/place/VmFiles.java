@@ -68,7 +68,10 @@ public final class VmFiles implements AutoCloseable {
     return identity(directory);
   }
 
-  /** Lists the directory. Its VM can create any number of files, so this has a limit. */
+  /**
+   * Lists up to {@code MAX_LISTED} names in the directory. The limit is needed because the VM's
+   * user can create any number of files.
+   */
   public List<String> names() throws IOException {
     return list(directory);
   }
@@ -115,7 +118,7 @@ public final class VmFiles implements AutoCloseable {
         : Files.getAttribute(file.path(), "unix:ino").toString();
   }
 
-  /** Makes the names in the directory survive a power cut. */
+  /** Syncs the directory, so that its entries survive a power cut. */
   public void flush() throws IOException {
     directory.flush();
   }
@@ -150,7 +153,7 @@ public final class VmFiles implements AutoCloseable {
         && !inode.permissions().contains(PosixFilePermission.OTHERS_WRITE);
   }
 
-  /** Whether the running request has made this file. */
+  /** Whether the current placement request has staged a new file under this name. */
   public boolean isNew(String name) {
     return staged.containsKey(name);
   }

@@ -31,7 +31,7 @@ final class MultipartDigests {
   private final List<byte[]> known;
 
   /**
-   * @param known the checksums of all parts, or none. With them, the file is not read
+   * @param known precomputed checksums of all parts, which avoid reading the file; may be empty
    */
   MultipartDigests(FileChannel file, S3Checksums kind, List<byte[]> known) {
     this.known = known;

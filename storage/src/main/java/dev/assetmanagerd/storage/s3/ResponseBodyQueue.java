@@ -14,13 +14,13 @@ import org.reactivestreams.Subscriber;
 import org.reactivestreams.Subscription;
 
 /**
- * Passes the body of a response from the SDK's threads to the reader. Holds only a few pieces,
- * because no more are requested.
+ * Passes the body of a response from the SDK's threads to the reader. Applies back pressure, so
+ * that only a few buffers are queued.
  */
 final class ResponseBodyQueue implements Subscriber<ByteBuffer> {
   private static final int MAX_PIECES = 16;
 
-  /** A piece, the end, or a failure. */
+  /** The next buffer of the body, or a failure. Both are null at the end of the body. */
   private record Signal(@Nullable ByteBuffer piece, @Nullable Throwable failure) {}
 
   private static final Subscription CANCELLED =

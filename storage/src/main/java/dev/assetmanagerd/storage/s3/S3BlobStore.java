@@ -69,7 +69,8 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     this.staging = staging;
     this.findings = findings;
 
-    // A store that only checks MD5 may keep any SHA-256 that a client claims.
+    // Trust the store's SHA-256 values only if it verifies them. A store that checks only MD5 may
+    // report whatever SHA-256 a client claimed.
     this.attesting =
         findings.checking() && calls.options().checksums() == S3Checksums.WHEN_SUPPORTED;
     S3Calls forParts =
@@ -128,7 +129,7 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         new S3Probe.Findings(false, false, options.checksums(), List.of()));
   }
 
-  /** Returns the parts of uploads, which are kept in the same bucket. */
+  /** Returns the store for the parts of unfinished uploads, which uses the same bucket. */
   public UploadPartStore parts() {
     return parts;
   }
@@ -148,7 +149,9 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     return resources.retries().count();
   }
 
-  /** Returns uploads that go directly to the store. */
+  /**
+   * Returns the service that lets clients upload directly to the bucket with presigned requests.
+   */
   public DirectUploads directUploads() {
     return direct;
   }
@@ -261,8 +264,9 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
   }
 
   /**
-   * S3 cannot rename, and a deletion could hit an object that an upload has just repaired. If-Match
-   * does not prevent that, because a damaged object keeps the ETag of the right bytes.
+   * Returns false. S3 cannot rename, and a deletion could hit an object that an upload has just
+   * repaired. If-Match does not prevent that, because a damaged object keeps the ETag of the right
+   * bytes.
    */
   @Override
   public boolean canQuarantine() {
@@ -274,7 +278,10 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
     return false;
   }
 
-  /** Skips the store's own objects: their names begin with a dot, so they sort before all blobs. */
+  /**
+   * Lists the content-addressed blobs. The listing starts after the store's internal objects, whose
+   * names begin with a dot and so sort first.
+   */
   @Override
   public Stream<BlobStat> list() throws IOException {
     return S3Listing.of(calls, keys.key(""), keys.key("0"))
@@ -292,7 +299,10 @@ public final class S3BlobStore implements BlobStore, AutoCloseable {
         + deleteLeftovers(olderThan);
   }
 
-  /** Deletes the leftovers in the bucket. */
+  /**
+   * Deletes old unfinished multipart uploads and test objects from the bucket, and returns their
+   * number.
+   */
   int deleteLeftovers(Duration olderThan) throws IOException {
     return new S3LeftoverCleaner(calls, objects, keys).delete(olderThan);
   }

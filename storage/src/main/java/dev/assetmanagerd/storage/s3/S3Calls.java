@@ -16,13 +16,13 @@ import software.amazon.awssdk.services.s3.S3AsyncClient;
 /**
  * Sends requests to the bucket and limits their time. Thread-safe.
  *
- * <p>An attempt may take a third of the time of its request. So if one is lost in the network,
- * there is time for others.
+ * <p>Each attempt may take a third of the request's timeout, which leaves time for retries if it
+ * gets no answer.
  */
 final class S3Calls {
   private static final int ATTEMPTS_PER_CALL = 3;
 
-  /** The SDK enforces the limits. In case it fails to, we stop waiting this much later. */
+  /** How long to wait beyond a request's timeout, in case the SDK fails to enforce it. */
   private static final Duration GRACE = Duration.ofSeconds(2);
 
   private final S3AsyncClient client;

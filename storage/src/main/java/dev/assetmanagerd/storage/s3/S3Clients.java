@@ -123,13 +123,13 @@ final class S3Clients {
         client.overrideConfiguration().toBuilder().retryStrategy(retries()).build());
   }
 
-  /** Pauses between attempts are random, up to a limit that doubles each time. */
+  /** Returns the basic retry strategy, which uses exponential back-off with jitter. */
   private static StandardRetryStrategy retries() {
     return AwsRetryStrategy.standardRetryStrategy().toBuilder()
         .maxAttempts(MAX_ATTEMPTS)
         .backoffStrategy(BackoffStrategy.exponentialDelay(FIRST_PAUSE, LONGEST_PAUSE))
         .throttlingBackoffStrategy(BackoffStrategy.exponentialDelay(FIRST_PAUSE, LONGEST_PAUSE))
-        // The SDK repeats attempts that time out, but not if the timeout is only the cause.
+        // By default, the SDK does not retry a timeout that is wrapped in another exception.
         .retryOnExceptionOrCauseInstanceOf(ApiCallAttemptTimeoutException.class)
         .build();
   }

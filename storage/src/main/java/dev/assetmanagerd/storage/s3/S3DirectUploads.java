@@ -50,7 +50,10 @@ final class S3DirectUploads implements DirectUploads {
   /** The protocol's limit for one upload request and for one copy request. */
   private static final long MAX_BYTES = S3Options.MAX_PART_BYTES;
 
-  /** Parts cost another copy inside the store, which a small file does not make up for. */
+  /**
+   * Files smaller than this are uploaded in one request, because a multipart upload needs an extra
+   * copy inside the store.
+   */
   private static final long MIN_PARTED_BYTES = 32 << 20;
 
   private static final MultipartLimits PARTS =
@@ -226,7 +229,10 @@ final class S3DirectUploads implements DirectUploads {
     }
   }
 
-  /** The location in the result is the object's ETag. */
+  /**
+   * Describes the object that the client has uploaded, if any. The result's location field holds
+   * the object's ETag.
+   */
   @Override
   public Optional<BlobStat> stat(String uploadId) throws IOException {
     Optional<S3ObjectMetadata> single = objects.headInBucket(keys.directKey(uploadId));

@@ -45,7 +45,10 @@ final class S3Keys {
     return location;
   }
 
-  /** Returns the key of a checked location, or of one of the store's own names. */
+  /**
+   * Returns the object key for a validated blob location, or for an internal name such as
+   * {@code .probe/…}.
+   */
   String key(String location) {
     return prefix + location;
   }
@@ -68,8 +71,8 @@ final class S3Keys {
   }
 
   /**
-   * The object that a client's parts become. It is not the direct key, whose bytes are bound to a
-   * signed digest.
+   * Returns the key for a client's multipart upload. It differs from {@code directKey}, because the
+   * content there is tied to a signed digest, and parts are not.
    */
   String joinedKey(String uploadId) {
     return uploadKeys(uploadId) + "joined";
@@ -90,7 +93,10 @@ final class S3Keys {
         .filter(BlobLocationSyntax::isUlid);
   }
 
-  /** Returns whether only this program uses such a key. */
+  /**
+   * Returns whether a key belongs to one of our uploads or content-addressed blobs, rather than to
+   * another user of the bucket.
+   */
   boolean isOurs(String key) {
     return uploadOf(key).isPresent() || ofKey(key).filter(Sha256::isLocationOfAny).isPresent();
   }

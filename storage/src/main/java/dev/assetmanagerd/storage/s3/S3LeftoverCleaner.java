@@ -30,7 +30,7 @@ final class S3LeftoverCleaner {
   }
 
   /**
-   * Deletes leftovers that are older than this.
+   * Deletes unfinished multipart uploads and test objects older than {@code olderThan}.
    *
    * @return number of deleted leftovers
    */
@@ -87,7 +87,7 @@ final class S3LeftoverCleaner {
     return old.size();
   }
 
-  /** Objects without a time are left alone. */
+  /** Returns false for an unknown time, so that such an object is never deleted. */
   private static boolean isBefore(@Nullable Instant time, Instant limit) {
     return time != null && time.isBefore(limit);
   }

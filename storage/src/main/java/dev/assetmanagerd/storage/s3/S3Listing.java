@@ -17,7 +17,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 
 /** Lists the objects under a prefix, one page at a time, in the order of their keys. */
 final class S3Listing implements Iterator<S3Object> {
-  /** The protocol's limit. */
+  /** The most keys that S3 returns in one page. */
   private static final int MAX_PAGE = 1000;
 
   private final S3Calls calls;

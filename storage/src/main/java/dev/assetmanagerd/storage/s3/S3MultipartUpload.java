@@ -40,10 +40,16 @@ final class S3MultipartUpload {
    */
   private static final int COPY_SPEED = 100;
 
-  /** The SDK changes threads for each read, and reads 16 KiB by default. */
+  /**
+   * The size of each file read. The SDK's default of 16 KiB is slow, because it switches threads
+   * for each read.
+   */
   private static final int READ_BYTES = 256 << 10;
 
-  /** The parts that an upload may send at a time, however many others run. */
+  /**
+   * The number of parts that an upload may send in parallel even when many other uploads are
+   * running.
+   */
   private static final int USUAL_PARTS = 4;
 
   private record Part(

@@ -127,8 +127,8 @@ final class S3ObjectChannel implements ReadableByteChannel {
   }
 
   /**
-   * Readers of a range stop at its last byte. Closing before the SDK has seen the end would cost
-   * the connection.
+   * Waits briefly for the SDK to signal the end of the response, after the last byte of a range.
+   * Closing earlier would prevent reuse of the connection.
    */
   private void awaitEnd() {
     ended = true;

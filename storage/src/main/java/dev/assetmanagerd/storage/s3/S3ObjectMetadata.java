@@ -58,14 +58,14 @@ record S3ObjectMetadata(
   }
 
   /**
-   * Returns the SHA-256 of the whole object, if the store says that it is. Some stores report the
-   * checksum of the parts in the same form.
+   * Returns the object's SHA-256; empty unless the reported checksum covers the whole object. Some
+   * stores report a multipart upload's composite checksum in the same format.
    */
   Optional<Sha256> digest() {
     return ofWhole ? sha256.flatMap(S3ObjectMetadata::decode) : Optional.empty();
   }
 
-  /** Returns whether the object can be this blob, as far as the store knows its size and digest. */
+  /** Returns whether the object has this size and, if the store reports one, this SHA-256. */
   boolean mayBe(Sha256 digest, long size) {
     return sizeBytes == size && digest().orElse(digest).equals(digest);
   }

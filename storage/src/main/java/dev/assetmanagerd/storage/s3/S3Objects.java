@@ -170,9 +170,9 @@ final class S3Objects {
   }
 
   /**
-   * Returns whether an upload can keep an existing object. It is read, because a store goes on
-   * reporting the old digest of bytes that were damaged. That takes no longer than uploading it
-   * again, and does not disturb others who read it.
+   * Reads an existing object, and returns whether it is intact, so that an upload can keep it. The
+   * reported digest is not enough, because it stays the same when the bytes are damaged. Reading
+   * takes no longer than uploading again, and does not disturb other readers.
    */
   boolean isUndamaged(String key, S3ObjectMetadata head, Sha256 digest) {
     try {

@@ -42,10 +42,10 @@ public record S3Options(
     Path spoolDirectory,
     String nodeId,
     S3Encryption encryption) {
-  /** The protocol's minimum, except for the last part of an object. */
+  /** The smallest part that S3 allows in a multipart upload, except for the last part. */
   public static final long MIN_PART_BYTES = 5L * 1024 * 1024;
 
-  /** The protocol's limit for one request. */
+  /** The most bytes that S3 accepts in one upload request. */
   public static final long MAX_PART_BYTES = 5L * 1024 * 1024 * 1024;
 
   public S3Options {

@@ -23,8 +23,9 @@ import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 import software.amazon.awssdk.services.s3.model.PutObjectResponse;
 
 /**
- * Tests a store with a real object when it is opened: whether it returns the right bytes, takes
- * parts, copies, supports conditional requests, and checks digests. Logs the results.
+ * Tests a store with a real object when it is opened: whether it returns the right bytes, accepts
+ * multipart uploads, copies objects, supports conditional requests, and checks digests. Logs the
+ * results.
  */
 final class S3Probe {
   private static final Logger log = LoggerFactory.getLogger(S3Probe.class);
@@ -38,10 +39,10 @@ final class S3Probe {
   /**
    * What the store supports.
    *
-   * @param conditional it can refuse to replace existing objects
-   * @param checking it refuses bytes that do not have the announced digest
-   * @param partChecksums what it accepts for the parts of an upload
-   * @param lacks all that it does not support, for people
+   * @param conditional whether it can refuse to replace existing objects
+   * @param checking whether it refuses bytes that do not have the announced digest
+   * @param partChecksums the kind of checksum that it accepts for multipart uploads
+   * @param lacks the names of the unsupported features, for the operator
    */
   record Findings(
       boolean conditional, boolean checking, S3Checksums partChecksums, List<String> lacks) {}
@@ -129,7 +130,10 @@ final class S3Probe {
     }
   }
 
-  /** Only direct uploads and the quarantine need copies, so a store without them can be used. */
+  /**
+   * Tests whether the store supports CopyObject. A store without it is still usable, because only
+   * direct uploads need it.
+   */
   private boolean isCopying(S3Calls copying) throws IOException {
     try {
       new S3Objects(copying)

@@ -22,7 +22,7 @@ final class S3RetryCounter implements ExecutionInterceptor {
     count.reset();
   }
 
-  /** Called before each attempt, with the attributes of its call. */
+  /** Counts each attempt of a request except the first. */
   @Override
   public void beforeTransmission(Context.BeforeTransmission context, ExecutionAttributes call) {
     if (Boolean.TRUE.equals(call.getAttribute(SENT))) {

@@ -23,9 +23,9 @@ import software.amazon.awssdk.services.s3.model.PutObjectRequest;
 /**
  * Uploads a file whose digest is known.
  *
- * <p>If the store supports {@code If-None-Match: *}, this never replaces an existing object.
- * Otherwise it looks for one first. Two nodes may then upload the same blob at the same time. They
- * upload the same bytes, so the second changes only the time of the object.
+ * <p>If the store supports {@code If-None-Match: *}, this never replaces an intact object.
+ * Otherwise it can only check for one beforehand, so two nodes may upload the same blob at the same
+ * time. They upload the same bytes, so the second changes only the time of the object.
  *
  * <p>The store is sent the digests to check. If it reports others afterwards, the object is
  * deleted. Thread-safe; blocks for I/O.
@@ -116,8 +116,8 @@ final class S3Upload {
 
   /**
    * Returns whether the object may exist in spite of the failure. Another node may have been
-   * faster. Or our own request succeeded, and only the answer was lost: then its repetition finds
-   * the object, or no longer finds the upload in parts.
+   * faster. Or our own request succeeded, and only the answer was lost: then the retry fails
+   * because the object exists, or because the multipart upload has ended.
    */
   private static boolean mayExistDespite(Throwable failure) {
     return failure instanceof AwsServiceException answer
@@ -128,7 +128,10 @@ final class S3Upload {
         };
   }
 
-  /** Some servers close the connection as soon as they see that the object exists. */
+  /**
+   * Whether the connection failed and the object exists. Some servers reject a conditional upload
+   * by closing the connection.
+   */
   private boolean wasCutOff(String key, Throwable failure) throws IOException {
     return failure.getCause() instanceof IOException && objects.headInBucket(key).isPresent();
   }
@@ -181,7 +184,10 @@ final class S3Upload {
                 calls.options().storeName(), key, found, source.sizeBytes(), source.digest()));
   }
 
-  /** Some stores leave the number of parts out of a composite checksum. */
+  /**
+   * Whether the reported checksum is the file's SHA-256 or the expected composite checksum. Some
+   * stores omit the number of parts from the latter.
+   */
   private static boolean isExpected(String reported, Source source, Optional<String> composite) {
     return reported.equals(Base64.getEncoder().encodeToString(source.digest().bytes()))
         || composite

@@ -87,7 +87,10 @@ final class S3UploadPartStore implements UploadPartStore {
         false);
   }
 
-  /** Merges the parts of each upload, which are listed one after the other. */
+  /**
+   * Turns a sorted listing of parts into one entry for each upload, with the time of its newest
+   * part.
+   */
   private final class Grouping implements Iterator<Upload> {
     private final Iterator<S3Object> parts;
     private @Nullable Upload pending;

@@ -13,8 +13,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the checksums of a blob's parts while it is spooled. The server compares each part with
- * them, so the staged file needs no further hashing. Thread-safe.
+ * Computes the checksums of a blob's parts while it is written to the local spool directory. The
+ * server compares each part with them, so the staged file needs no further hashing. Thread-safe.
  */
 final class SpoolPartChecksums {
   private static final int MAX_BLOBS = 128;
@@ -55,7 +55,10 @@ final class SpoolPartChecksums {
     private final List<byte[]> parts = new ArrayList<>();
     private long filled;
 
-    /** The latest zeros. Hashing them is put off, in case they fill the whole part. */
+    /**
+     * The number of trailing zeros not hashed yet. If they fill the whole part, a cached checksum
+     * can be used.
+     */
     private long unhashedZeros;
 
     /** The checksum of a full part of zeros, once there has been one. */

@@ -57,8 +57,8 @@ public final class CacheScrub {
   }
 
   /**
-   * Runs one round. Throws a {@link java.util.concurrent.CancellationException} if scrubbing is
-   * stopped.
+   * Verifies each cached file once. Throws a {@link java.util.concurrent.CancellationException} if
+   * scrubbing is stopped.
    */
   public void run() {
     for (Sha256 digest : inOrder()) {

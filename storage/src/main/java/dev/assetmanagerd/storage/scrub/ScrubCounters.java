@@ -17,7 +17,7 @@ public final class ScrubCounters {
   /** Blobs repaired from another copy. */
   public final LongAdder repaired = new LongAdder();
 
-  /** Completed rounds. */
+  /** Completed passes over all blobs ("rounds"). */
   public final LongAdder rounds = new LongAdder();
 
   /** Rounds that were stopped because they found too much damage to be credible. */

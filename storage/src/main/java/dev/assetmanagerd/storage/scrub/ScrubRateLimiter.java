@@ -15,9 +15,9 @@ import java.util.function.LongSupplier;
 public final class ScrubRateLimiter implements LongConsumer, AutoCloseable {
   private static final double NANOS_PER_SECOND = 1e9;
 
-  /** Waits for a time, or until the rate is closed. */
+  /** Waits for a time, or until the limiter is closed. */
   interface Waiter {
-    /** Returns true, at once, when the rate is closed. */
+    /** Waits up to {@code nanos}. Returns true as soon as the limiter is closed. */
     boolean awaitClosed(long nanos) throws InterruptedException;
   }
 
@@ -42,7 +42,7 @@ public final class ScrubRateLimiter implements LongConsumer, AutoCloseable {
   }
 
   /**
-   * Creates a rate that uses the system's clock.
+   * Creates a limiter that uses the system's clock.
    *
    * @param bytesPerSecond 1 or more
    */
@@ -58,7 +58,7 @@ public final class ScrubRateLimiter implements LongConsumer, AutoCloseable {
   /**
    * Sleeps long enough to keep a read of {@code bytes} within the rate limit.
    *
-   * @throws CancellationException if the rate is closed, or the thread is interrupted
+   * @throws CancellationException if the limiter is closed, or the thread is interrupted
    */
   @Override
   public void accept(long bytes) {

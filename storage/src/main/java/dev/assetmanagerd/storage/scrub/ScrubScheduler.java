@@ -32,9 +32,9 @@ public final class ScrubScheduler implements AutoCloseable {
   }
 
   /**
-   * Starts the rounds.
+   * Schedules the first scrub.
    *
-   * @param chance a random number from 0 to 1
+   * @param chance a random number from 0 to 1 that scales the initial delay
    */
   public void start(double chance) {
     Duration tenth = interval.dividedBy(FIRST_SHARE);
@@ -62,8 +62,8 @@ public final class ScrubScheduler implements AutoCloseable {
   }
 
   /**
-   * Waits a while for the current round. Close its {@link ScrubRateLimiter} first, so that it ends
-   * soon.
+   * Stops scheduling scrubs, and waits a limited time for a running one. Close its
+   * {@link ScrubRateLimiter} first, so that it ends soon.
    */
   @Override
   public void close() {

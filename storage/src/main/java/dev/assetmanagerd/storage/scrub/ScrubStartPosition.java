@@ -3,9 +3,10 @@ package dev.assetmanagerd.storage.scrub;
 import java.time.Duration;
 
 /**
- * Chooses the digest at which a round begins: where an even scrub over the whole interval would be
- * now. So no progress needs to be stored. After a restart, or on another node, scrubbing continues
- * close to where it was, and reaches all blobs in time even if it is often interrupted.
+ * Chooses the digest at which a scrub begins, based on the time: halfway through the scrub
+ * interval, it begins halfway through the sorted digests. So no progress needs to be stored. After
+ * a restart, or on another node, scrubbing continues close to where it was, and reaches all blobs
+ * in time even if it is often interrupted.
  */
 public final class ScrubStartPosition {
   private static final int PLACES = 1 << 16;

@@ -31,7 +31,7 @@ public final class ContentDigests {
     void copyTo(ByteSink sink) throws IOException;
   }
 
-  /** Compares bytes with a digest, or with their SHA-256 if the digest is empty. */
+  /** Whether the content matches {@code digest}, or {@code sha256} if {@code digest} is empty. */
   public static boolean matches(Source bytes, String sha256, String digest) throws IOException {
     if (digest.startsWith(TREE)) {
       TreeDigest tree = new TreeDigest();

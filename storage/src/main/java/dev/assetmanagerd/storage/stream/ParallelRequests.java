@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * Limits the concurrent requests of transfers. S3 limits the speed of each connection, so a single
  * transfer needs many. But each costs memory, so only a few transfers at a time may exceed their
- * usual number. Thread-safe.
+ * guaranteed number of requests. Thread-safe.
  */
 public final class ParallelRequests {
   /** The most requests that one transfer sends to a bucket at a time. */
@@ -14,7 +14,10 @@ public final class ParallelRequests {
 
   private static final int WIDE_TRANSFERS = 4;
 
-  /** An upper bound for the requests that all transfers together send beyond their usual number. */
+  /**
+   * An upper bound for the requests that all transfers together send beyond their guaranteed
+   * number.
+   */
   public static final int MAX_EXTRA = WIDE_TRANSFERS * PER_TRANSFER;
 
   private final Semaphore permits = new Semaphore(WIDE_TRANSFERS);
@@ -48,7 +51,10 @@ public final class ParallelRequests {
       return wide || running < usual;
     }
 
-    /** For a request that may outlive its transfer, and then also closes this, on any thread. */
+    /**
+     * Adds a reference for a request that may outlive its transfer. That request must also close
+     * this limit, and may do so on any thread.
+     */
     public Limit retain() {
       users.incrementAndGet();
       return this;

@@ -36,13 +36,13 @@ public final class ReadAhead implements SparseChannel {
   private static final Logger log = LoggerFactory.getLogger(ReadAhead.class);
   private static final long RANGE_BYTES = 4 << 20;
 
-  /** The disk space for all streams together. */
+  /** The remaining budget for temporary files, in MiB, which all streams share. */
   private static final Semaphore FREE_MIB = new Semaphore(512);
 
   private static final ExecutorService THREADS =
       Threads.unqueued("read-ahead-%d", ParallelRequests.MAX_EXTRA);
 
-  /** Opens a piece. May be called twice. */
+  /** Opens a piece. Called a second time if downloading the piece in advance fails. */
   public interface Opener {
     ReadableByteChannel open() throws IOException;
   }
@@ -65,7 +65,7 @@ public final class ReadAhead implements SparseChannel {
   private final List<Piece> pieces;
   private final Optional<Path> directory;
 
-  /** By the number of the piece. Guarded by this object. */
+  /** The background downloads, by piece index. Guarded by this object. */
   private final Map<Integer, Download> downloads = new HashMap<>();
 
   private int number = -1;
@@ -152,7 +152,8 @@ public final class ReadAhead implements SparseChannel {
   }
 
   /**
-   * Moves to the next piece, starts the downloads after it, and returns its own if there is one.
+   * Moves to the next piece, and starts downloading the pieces after it. Returns the new current
+   * piece's download, or null if none was started.
    */
   private synchronized @Nullable Download advance() {
     Optional.ofNullable(downloads.remove(number++)).ifPresent(Download::discard);

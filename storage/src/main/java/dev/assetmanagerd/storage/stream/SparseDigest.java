@@ -23,7 +23,7 @@ import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cryptographic digest in which zeros cost nothing, and whose parts can be computed in any order.
+ * A cryptographic digest that skips blocks of zeros, and whose parts can be computed in any order.
  *
  * <pre>
  *   digest  = SHA-256(for each segment with data: its number, its hash; then the size of the blob)

@@ -16,9 +16,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
 /**
- * Writes a file sequentially, leaving holes for blocks of zeros. Each call into the file system is
- * a step of its own, see {@link IoRunner}. For one thread at a time, except that any thread may
- * delete the file.
+ * Writes a file sequentially, leaving holes for blocks of zeros. Each call into the file system
+ * runs separately through an {@link IoRunner}, which may apply a timeout. For one thread at a time,
+ * except that any thread may delete the file.
  */
 public final class SparseFileWriter implements ByteSink {
   private final Path path;
@@ -62,8 +62,8 @@ public final class SparseFileWriter implements ByteSink {
   }
 
   /**
-   * Writes the whole buffer. If this throws, the buffer must not be reused, because a step that
-   * hangs may still read it.
+   * Writes the whole buffer. If this throws, the buffer must not be reused, because a hung write
+   * may still read it.
    */
   @Override
   public void write(ByteBuffer data) throws IOException {
@@ -114,12 +114,12 @@ public final class SparseFileWriter implements ByteSink {
         });
   }
 
-  /** Closes and deletes the file as soon as no step uses it. May be called again. */
+  /** Closes and deletes the file as soon as no I/O call is using it. May be called again. */
   public void delete() {
     guard.close();
   }
 
-  /** Closes the file in this thread. No step may be running. */
+  /** Closes the file on the calling thread. No other I/O call on it may be running. */
   public void close() throws IOException {
     try (channel;
         early) {
