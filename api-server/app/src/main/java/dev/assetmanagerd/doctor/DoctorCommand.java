@@ -151,14 +151,15 @@ public final class DoctorCommand implements Callable<Integer> {
         all.add(doctor.examine(new Check("signatures", () -> SignaturePolicyLoader.check(config))));
       }
       Optional<TlsSetup> tls = Optional.ofNullable(opened.get());
-      all.add(doctor.examine(new Check("vm-access", () -> VmChecks.access(config, tls))));
+      all.add(doctor.examine(new Check("vm-access", () -> VmDataSafetyChecks.access(config, tls))));
       if (agent.isPresent()) {
         all.addAll(new AgentChecks(agent.get(), tls, clock).examine(doctor));
       } else {
         NodeChecks nodes = new NodeChecks(config, tls, clock);
         all.addAll(doctor.examine(checks(config, jvmArguments(environment), nodes)));
-        all.add(VmChecks.backups(config));
-        all.add(doctor.examine(new Check("vms", () -> VmChecks.saves(config, tls, clock))));
+        all.add(VmDataSafetyChecks.backups(config));
+        all.add(
+            doctor.examine(new Check("vms", () -> VmDataSafetyChecks.saves(config, tls, clock))));
         config
             .withNextStore()
             .ifPresent(

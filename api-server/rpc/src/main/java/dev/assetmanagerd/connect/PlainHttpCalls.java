@@ -46,7 +46,7 @@ public final class PlainHttpCalls {
   }
 
   private final Map<String, RpcMethod> methods;
-  private final CallStarter starter;
+  private final IncomingCallDispatcher starter;
   private final ErrorJson errors;
   private final BiConsumer<RpcServerCall, HttpResponse> started;
   private final ServiceRequestContext ctx;
@@ -55,7 +55,7 @@ public final class PlainHttpCalls {
 
   PlainHttpCalls(
       Map<String, RpcMethod> methods,
-      CallStarter starter,
+      IncomingCallDispatcher starter,
       ErrorJson errors,
       BiConsumer<RpcServerCall, HttpResponse> started,
       ServiceRequestContext ctx,

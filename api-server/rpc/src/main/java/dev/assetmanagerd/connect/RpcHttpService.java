@@ -45,7 +45,7 @@ public final class RpcHttpService implements HttpService {
 
   private final Map<String, RpcMethod> methods;
   private final Set<String> earlyHeaders;
-  private final CallStarter starter;
+  private final IncomingCallDispatcher starter;
   private final UnsentResponses unsent;
   private final JsonCodec json;
   private final ErrorJson errors;
@@ -54,7 +54,7 @@ public final class RpcHttpService implements HttpService {
   RpcHttpService(
       Map<String, RpcMethod> methods,
       Set<String> earlyHeaders,
-      CallStarter starter,
+      IncomingCallDispatcher starter,
       UnsentResponses unsent,
       JsonCodec json,
       ErrorJson errors) {

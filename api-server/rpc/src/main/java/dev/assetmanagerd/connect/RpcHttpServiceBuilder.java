@@ -191,9 +191,9 @@ public final class RpcHttpServiceBuilder {
         new UnsentResponses(
             new ResponseMemoryBudget(
                 MAX_UNSENT_BYTES, System::nanoTime, () -> listener.accept(TransportLimit.MEMORY)));
-    CallStarter starter =
-        new CallStarter(
-            new CallStarter.Limits(
+    IncomingCallDispatcher starter =
+        new IncomingCallDispatcher(
+            new IncomingCallDispatcher.Limits(
                 maxMessageBytes,
                 maxStreamedMessageBytes,
                 new ReadTimeoutBudget(
@@ -215,8 +215,8 @@ public final class RpcHttpServiceBuilder {
         errors);
   }
 
-  private CallStarter.Memory memory(Consumer<TransportLimit> listener) {
-    return new CallStarter.Memory(
+  private IncomingCallDispatcher.Memory memory(Consumer<TransportLimit> listener) {
+    return new IncomingCallDispatcher.Memory(
         new RequestMemoryBudget(maxTotalBytes, () -> listener.accept(TransportLimit.MEMORY)),
         new RequestMemoryBudget(MAX_DECODING_BYTES, () -> listener.accept(TransportLimit.MEMORY)));
   }

@@ -1,8 +1,8 @@
 /**
  * Serves Connect, gRPC and gRPC-Web from plain grpc-java services on an Armeria server.
  *
- * <p>Start with {@code RpcServer}. {@code RpcHttpService} routes a request, and {@code CallStarter}
- * creates its {@code RpcServerCall} from these package-private parts:
+ * <p>Start with {@code RpcServer}. {@code RpcHttpService} routes a request, and {@code
+ * IncomingCallDispatcher} creates its {@code RpcServerCall} from these package-private parts:
  *
  * <ul>
  *   <li>Protocols: {@code RequestProtocol} chooses a {@code WireFormat}.

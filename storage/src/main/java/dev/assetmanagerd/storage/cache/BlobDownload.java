@@ -190,7 +190,7 @@ final class BlobDownload {
     if (flight.isOver()) {
       throw new InterruptedException(); // system calls may have lost the interrupt
     }
-    try (BlockReusePlan plan =
+    try (CachedBlockCopier plan =
         options.rangeBytes() % SparseFiles.BLOCK_BYTES == 0 ? hints.plan(source) : null) {
       // With a block index, space is needed only for the non-zero blocks.
       reserve(plan != null && source.hasRanges() ? hints.dataBytes() : flight.sizeBytes);

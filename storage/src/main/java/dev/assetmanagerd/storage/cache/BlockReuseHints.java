@@ -68,7 +68,7 @@ final class BlockReuseHints implements AutoCloseable {
    *
    * @throws NoSuchFileException if the source lacks the blob
    */
-  @Nullable BlockReusePlan plan(BlobSource source)
+  @Nullable CachedBlockCopier plan(BlobSource source)
       throws NoSuchFileException, InterruptedException {
     try {
       if (!asked) {
@@ -80,7 +80,7 @@ final class BlockReuseHints implements AutoCloseable {
       }
       return bases == null
           ? null
-          : new BlockReusePlan(indexes.path(flight.digest), flight.sizeBytes, bases);
+          : new CachedBlockCopier(indexes.path(flight.digest), flight.sizeBytes, bases);
     } catch (IOException | RuntimeException e) {
       if (!asked && e instanceof NoSuchFileException lacking) {
         throw lacking;

@@ -17,10 +17,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what to evict from the cache: quarantined files first, then by priority
- * ({@link CachePriority}), then the least recently used. It never evicts a file that a caller is
- * using ("held") or that {@code PinnedBlobs} lists. If a blob would not fit anyway, nothing is
- * evicted for it. Thread-safe.
+ * Decides what to evict from the cache: quarantined files first, then by priority ({@link
+ * CachePriority}), then the least recently used. It never evicts a file that a caller is using
+ * ("held") or that {@code PinnedBlobs} lists. If a blob would not fit anyway, nothing is evicted
+ * for it. Thread-safe.
  */
 final class CacheEvictionPolicy {
   private static final Duration POLL = Duration.ofMillis(100);

@@ -109,7 +109,7 @@ final class FetchAttempt {
    * @throws InterruptedIOException if the deadline has passed
    * @throws IOException if the source failed
    */
-  void run(@Nullable BlockReusePlan plan, long deadlineNanos)
+  void run(@Nullable CachedBlockCopier plan, long deadlineNanos)
       throws IOException, InterruptedException {
     Deque<Future<Optional<PartialBlob.Range>>> running = new ArrayDeque<>();
     boolean splittable = options.rangeBytes() % (BUCKET_SPLIT * SparseDigest.SEGMENT_BYTES) == 0;
@@ -163,7 +163,7 @@ final class FetchAttempt {
     }
   }
 
-  private BlobRangeRequest part(long start, long end, @Nullable BlockReusePlan plan)
+  private BlobRangeRequest part(long start, long end, @Nullable CachedBlockCopier plan)
       throws CacheDiskException {
     IntConsumer moved = bytes -> byteCounter.add(bytes, 0, 0);
     if (plan == null) {
@@ -171,7 +171,7 @@ final class FetchAttempt {
           start, end - start, null, moved, bytes -> byteCounter.add(0, bytes, 0));
     }
     try {
-      BlockReusePlan.Missing missing = plan.copyKnown(start, end, file);
+      CachedBlockCopier.Missing missing = plan.copyKnown(start, end, file);
       byteCounter.add(0, missing.zeroBytes(), missing.reusedBytes());
       return new BlobRangeRequest(start, end - start, missing.wanted(), moved, bytes -> {});
     } catch (IOException e) {

@@ -36,8 +36,7 @@ import java.util.function.Consumer;
  *   <li>Requests can be repeated. A link to the same source stays, and so does a separate file with
  *       the right content, permissions and (if given) owner. A writable file whose content has
  *       changed is replaced atomically, unless {@code PlacementItem.origin} is set. Processes that
- *       have the old
- *       file open keep it; others that open the path get the requested content.
+ *       have the old file open keep it; others that open the path get the requested content.
  *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never
  *       mistakes a partial file for a complete one.
  * </ul>

@@ -46,8 +46,8 @@ final class S3Keys {
   }
 
   /**
-   * Returns the object key for a validated blob location, or for an internal name such as
-   * {@code .probe/…}.
+   * Returns the object key for a validated blob location, or for an internal name such as {@code
+   * .probe/…}.
    */
   String key(String location) {
     return prefix + location;

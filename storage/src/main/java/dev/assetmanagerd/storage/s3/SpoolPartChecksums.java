@@ -67,7 +67,7 @@ final class SpoolPartChecksums {
     @Override
     public void write(ByteBuffer bytes) throws IOException {
       for (int at = bytes.position(); at < bytes.limit(); ) {
-        int length = (int) Math.min(bytes.limit() - at, reservations());
+        int length = (int) Math.min(bytes.limit() - at, bytesLeftInPart());
         hashZeros();
         StreamDigester.update(part, bytes.slice(at, length));
         at += length;
@@ -78,7 +78,7 @@ final class SpoolPartChecksums {
     @Override
     public void writeZeros(long count) throws IOException {
       for (long left = count; left > 0; ) {
-        long length = Math.min(left, reservations());
+        long length = Math.min(left, bytesLeftInPart());
         unhashedZeros += length;
         filled += length;
         left -= length;
@@ -86,7 +86,7 @@ final class SpoolPartChecksums {
     }
 
     /** Starts the next part if this one is full, and returns how many bytes fit into it. */
-    private long reservations() throws IOException {
+    private long bytesLeftInPart() throws IOException {
       if (filled == options.partSizeBytes()) {
         endPart();
       }

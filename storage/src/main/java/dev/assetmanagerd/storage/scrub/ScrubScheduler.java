@@ -62,8 +62,8 @@ public final class ScrubScheduler implements AutoCloseable {
   }
 
   /**
-   * Stops scheduling scrubs, and waits a limited time for a running one. Close its
-   * {@link ScrubRateLimiter} first, so that it ends soon.
+   * Stops scheduling scrubs, and waits a limited time for a running one. Close its {@link
+   * ScrubRateLimiter} first, so that it ends soon.
    */
   @Override
   public void close() {

@@ -29,11 +29,11 @@ import java.util.List;
 import java.util.Optional;
 
 /** The checks of what could lose or expose VMs. */
-final class VmChecks {
+final class VmDataSafetyChecks {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final String ACCESS = "vm-access";
 
-  private VmChecks() {}
+  private VmDataSafetyChecks() {}
 
   static CheckResult backups(NodeConfig config) {
     if (BackupSetup.areInStore(config)) {

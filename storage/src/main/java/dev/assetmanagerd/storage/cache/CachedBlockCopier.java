@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Walks a blob's block index, copies the blocks that other cached files already contain, and
  * reports which ones must be downloaded. Not thread-safe.
  */
-final class BlockReusePlan implements Closeable {
+final class CachedBlockCopier implements Closeable {
   private static final int RUN_BLOCKS = 64;
 
   /**
@@ -40,7 +40,7 @@ final class BlockReusePlan implements Closeable {
   private long runStart;
   private int runBytes;
 
-  BlockReusePlan(Path indexFile, long blobBytes, CachedBaseFiles bases) throws IOException {
+  CachedBlockCopier(Path indexFile, long blobBytes, CachedBaseFiles bases) throws IOException {
     this.in = Files.newInputStream(indexFile);
     try {
       this.index = new BlockIndexReader(in, blobBytes);

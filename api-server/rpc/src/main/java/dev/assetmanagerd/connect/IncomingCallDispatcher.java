@@ -22,7 +22,7 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /** Starts the call of a request whose method and protocol are known. */
-final class CallStarter {
+final class IncomingCallDispatcher {
   private static final ReadTimeoutBudget ENDLESS =
       new ReadTimeoutBudget(Duration.ZERO, 0, () -> {});
 
@@ -73,7 +73,7 @@ final class CallStarter {
    * @param ofNodes memory for calls between nodes; separate, because other clients' calls depend on
    *     them
    */
-  CallStarter(
+  IncomingCallDispatcher(
       Limits limits,
       Memory ofClients,
       Memory ofNodes,
