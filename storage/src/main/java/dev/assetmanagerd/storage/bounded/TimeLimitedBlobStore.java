@@ -116,7 +116,12 @@ public final class TimeLimitedBlobStore implements BlobStore {
   public void putAt(Path staged, String location, Sha256 digest, long sizeBytes)
       throws IOException {
     new StagedFileOperation(steps, staged)
-        .run("publish a file", () -> store.putAt(staged, location, digest, sizeBytes));
+        .run(
+            "publish a file",
+            () -> {
+              requireNoLateDeletion(location);
+              store.putAt(staged, location, digest, sizeBytes);
+            });
   }
 
   /**

@@ -234,6 +234,12 @@ class HungStoreTest {
       hanging.set(true);
       assertHangs(() -> store.delete(location));
       assertHangs(() -> put(store, content));
+      try (UploadSpool spool = UploadSpool.open(store, "n1", content.length, writers)) {
+        spool.write(ByteBuffer.wrap(content));
+        SpooledFile file = spool.finish();
+        Path staged = file.duplicate(store.steps());
+        assertHangs(() -> store.putAt(staged, location, file.digest(), file.sizeBytes()));
+      }
       assertHangs(() -> store.delete(location));
       assertThat(store.stat(location))
           .as("other calls are not blocked")
