@@ -15,12 +15,14 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Follows the guides to disaster recovery and to moving the store, on a node without systemd. */
 @Tag("slow")
 @Tag("failures")
 @Timeout(900)
+@ExtendWith(DefaultPorts.class)
 final class DisasterGuideTest {
   /** Stands in for systemd, and creates a VM that is newer than the last backup. */
   private static final String HOST =

@@ -13,11 +13,13 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the guides that need no VM, one after the other, as a new user would. */
 @Tag("slow")
 @Timeout(1200)
+@ExtendWith(DefaultPorts.class)
 final class TourTest {
   private static final String OWN_PROGRAM = "docs/api/own-program.md";
   private static final List<String> PAGES =
