@@ -8,7 +8,7 @@ final class LeaderTasks {
   private static final long CLOCK_MILLIS = 100;
   private static final long MEMBER_WATCH_MILLIS = 1_000;
 
-  private final ClusterClock clock;
+  private final ClusterTimeTicker clock;
   private final LeaseExpiry expiry;
   private final MemberActivityRecorder members;
 
@@ -19,7 +19,7 @@ final class LeaderTasks {
       LogEntryFactory entryFactory,
       LeadershipEvidence evidence,
       String lineage) {
-    clock = new ClusterClock(raft, registry, log, entryFactory);
+    clock = new ClusterTimeTicker(raft, registry, log, entryFactory);
     expiry = new LeaseExpiry(raft::leadingReady, registry::read, log::append);
     members =
         new MemberActivityRecorder(

@@ -85,7 +85,7 @@ final class RaftEngine {
   private final LeaderTasks leaderTasks;
   private final ConnectionWatchdog watchdog;
   private final DurableVotes votes;
-  private final KnownMembers known;
+  private final MembershipTracker known;
   private final NodeRemovalDetector removalDetector;
   private final String clusterId;
 
@@ -172,7 +172,7 @@ final class RaftEngine {
               evidence,
               directory::markGrown,
               index -> applied.await(index).thenCompose(reached -> snapshotter.submit()));
-      known = new KnownMembers(directory, membership, raft.self(), link);
+      known = new MembershipTracker(directory, membership, raft.self(), link);
       watchdog =
           ConnectionWatchdog.of(
               server,

@@ -14,8 +14,9 @@
  *   <li>Reading and watching: {@code ReadBarrier}, {@code LeaderReadIndex}, {@code
  *       LeaderLeaseClock}, {@code ReplicaStaleness}, {@code ChangeHistory}, {@code LogIndexOffset}.
  *   <li>Leading: {@code LeadershipNotifier}, {@code LeadershipHandover}, and the {@code
- *       LeaderTasks} ({@code ClusterClock}, {@code LeaseExpiry}, {@code MemberActivityRecorder}).
- *   <li>Members: {@code Membership}, {@code Members}, {@code KnownMembers}, {@code
+ *       LeaderTasks} ({@code ClusterTimeTicker}, {@code LeaseExpiry}, {@code
+ *       MemberActivityRecorder}).
+ *   <li>Members: {@code Membership}, {@code Members}, {@code MembershipTracker}, {@code
  *       NodeRemovalDetector}.
  *   <li>Monitoring: {@code RaftMonitor}, {@code RaftState}, {@code RaftFileSizes}, {@code
  *       ClockSkew}, {@code RegistryTimings}.

@@ -225,8 +225,9 @@ public final class RegistryView {
   }
 
   /**
-   * Returns the sorted records of members that have participated in Raft, as {@code
-   * lineage/nodeId}, and of the log index offsets of restored clusters. Empty below format level 3.
+   * Returns a sorted list with two kinds of entry: {@code lineage/nodeId} for each member that has
+   * taken part in Raft, and the log index offset of each restored cluster. Empty below format level
+   * 3.
    */
   public List<String> recordedMembers() {
     return !has(FormatFeature.MEMBER_NOTES)

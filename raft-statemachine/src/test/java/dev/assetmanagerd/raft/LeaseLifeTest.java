@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(120)
 class LeaseLifeTest {
   private static final long LOOK = 100;
-  private static final long TICK = ClusterClock.TICK_MILLIS;
+  private static final long TICK = ClusterTimeTicker.TICK_MILLIS;
   private static final int LOOKS = 6_000;
 
   @TempDir private Path directory;

@@ -9,7 +9,7 @@ import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.backup.v1.Backup;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.cli.backup.BackupFiles;
+import dev.assetmanagerd.cli.backup.BackupFileReader;
 import dev.assetmanagerd.cli.base.BadFileException;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
@@ -32,7 +32,8 @@ final class ConfiguredBackupReader {
   private ConfiguredBackupReader() {}
 
   /** Reads a backup from a file or URL for the command line. */
-  static BackupFiles.Contents readFile(String location, boolean checkBlobs) throws IOException {
+  static BackupFileReader.Contents readFile(String location, boolean checkBlobs)
+      throws IOException {
     NodeConfig config = checkBlobs ? withStore() : null;
     Path work = Files.createTempDirectory("assetmanagerd-backup");
     MessageDigest digest = StreamDigester.newSha256();
@@ -52,7 +53,7 @@ final class ConfiguredBackupReader {
     }
   }
 
-  private static BackupFiles.Contents contents(
+  private static BackupFileReader.Contents contents(
       String location,
       BackupManifest manifest,
       long sizeBytes,
@@ -76,7 +77,7 @@ final class ConfiguredBackupReader {
             .setBlobsMissing(blobs.missing())
             .addAllMissingLocations(blobs.locations())
             .build();
-    return new BackupFiles.Contents(summary, manifest.position().term());
+    return new BackupFileReader.Contents(summary, manifest.position().term());
   }
 
   private static InputStream openAnywhere(String location) throws IOException {

@@ -11,7 +11,7 @@ import dev.assetmanagerd.cli.asset.GarbageCommand;
 import dev.assetmanagerd.cli.asset.OpenUploadCommands;
 import dev.assetmanagerd.cli.asset.QuotaCommands;
 import dev.assetmanagerd.cli.backup.BackupCommands;
-import dev.assetmanagerd.cli.backup.BackupFiles;
+import dev.assetmanagerd.cli.backup.BackupFileReader;
 import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.OptionConverters;
@@ -152,7 +152,7 @@ public final class CliCommands {
    * @param files reads backups from files
    * @return the {@code backup} command, to which others may be added
    */
-  public static CommandLine addBackupsTo(CommandLine root, BackupFiles files) {
+  public static CommandLine addBackupsTo(CommandLine root, BackupFileReader files) {
     CommandLine group = BackupCommands.commandLine(files);
     root.addSubcommand(group);
     return group;

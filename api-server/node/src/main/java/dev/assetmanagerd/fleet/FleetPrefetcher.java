@@ -58,7 +58,7 @@ public final class FleetPrefetcher {
 
   private final Prefetcher self;
   private final NodeConnections links;
-  private final FleetAgents agents;
+  private final ClusterAgentQuery agents;
   private final Executor executor;
 
   /**
@@ -69,7 +69,7 @@ public final class FleetPrefetcher {
       Prefetcher self, ReportingAgents directory, NodeConnections links, Executor executor) {
     this.self = self;
     this.links = links;
-    this.agents = new FleetAgents(self.nodeId(), directory, links);
+    this.agents = new ClusterAgentQuery(self.nodeId(), directory, links);
     this.executor = executor;
   }
 

@@ -79,7 +79,7 @@ public record PrefetchFeature(
     FleetPrefetcher fleet = new FleetPrefetcher(prefetcher, agents, links, disk);
     node.closeAtStop(sightings::saveIfChanged);
     ScheduledExecutorService timer = node.threads(Threads.timer("agent-sightings"));
-    FleetAgents all = new FleetAgents(node.nodeId(), agents, links);
+    ClusterAgentQuery all = new ClusterAgentQuery(node.nodeId(), agents, links);
     Threads.repeat(
         timer,
         SURVEY_INTERVAL,

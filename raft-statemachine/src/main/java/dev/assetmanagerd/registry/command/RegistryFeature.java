@@ -23,7 +23,10 @@ public record RegistryFeature<H>(
     Outcome apply(Command command, EntryContext time);
   }
 
-  /** Creates the handler for one registry. Returns its commands by their field numbers. */
+  /**
+   * Creates the handler for one registry. Returns the function that applies each command, by its
+   * field number in the message {@code Command}.
+   */
   public Map<Integer, Bound> bind(HandlerContext context) {
     H created = handler.apply(context);
     Map<Integer, Bound> bound = new HashMap<>();

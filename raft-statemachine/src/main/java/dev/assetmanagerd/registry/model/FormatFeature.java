@@ -98,7 +98,10 @@ public enum FormatFeature {
   KEPT_KERNELS(10),
   /** A file that was registered by path is deleted only if it still has its asset's content. */
   DELETED_PATHS(10),
-  /** An import brings back the assets that were collected as garbage since an earlier import. */
+  /**
+   * Repeating the import from the single-node daemon restores assets that were collected as garbage
+   * meanwhile.
+   */
   REPEATED_IMPORTS(10),
   /**
    * When a backup expires, the images kept for it can be left in the store for a later sweep. This

@@ -40,7 +40,7 @@ public final class StoreDirectoryProbe {
     try {
       Files.deleteIfExists(directory);
     } catch (DirectoryNotEmptyException e) {
-      // A node has begun to use it meanwhile.
+      // A node has started to use the staging directory meanwhile, so it stays.
     }
   }
 }

@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
     mixinStandardHelpOptions = true,
     description = "Makes, checks, forgets and restores backups of the registry.")
 public final class BackupCommands {
-  public static CommandLine commandLine(BackupFiles files) {
+  public static CommandLine commandLine(BackupFileReader files) {
     return new CommandLine(new BackupCommands())
         .addSubcommand(new CreateCommand(files))
         .addSubcommand(new ListCommand())
@@ -72,7 +72,7 @@ public final class BackupCommands {
         "The backup is written to the cluster's BACKUP_LOCATION, or to a local file " + "with --to."
       })
   static final class CreateCommand extends RemoteCommand {
-    private final BackupFiles files;
+    private final BackupFileReader files;
 
     @Option(
         names = "--to",
@@ -90,7 +90,7 @@ public final class BackupCommands {
         })
     private Duration keepFor = Duration.ofDays(7);
 
-    CreateCommand(BackupFiles files) {
+    CreateCommand(BackupFileReader files) {
       this.files = files;
     }
 
@@ -117,7 +117,7 @@ public final class BackupCommands {
       try (SecretFile secret = SecretFile.create(file)) {
         BackupDownload download = new BackupDownload(secret);
         String id = client.read(channel -> download.receive(channel, keepSeconds));
-        BackupFiles.Contents found = files.read(secret.partial().toString(), false);
+        BackupFileReader.Contents found = files.read(secret.partial().toString(), false);
         Backup backup = found.summary().getBackup();
         download.requireSame(backup);
         secret.publish();
@@ -164,7 +164,7 @@ public final class BackupCommands {
   static final class VerifyCommand extends RemoteCommand {
     private static final Pattern ID = Pattern.compile("[0-9A-HJKMNP-TV-Z]{26}");
 
-    private final BackupFiles files;
+    private final BackupFileReader files;
 
     @Parameters(
         paramLabel = "FILE|ID",
@@ -179,7 +179,7 @@ public final class BackupCommands {
                 + " find the store.")
     private boolean blobs;
 
-    VerifyCommand(BackupFiles files) {
+    VerifyCommand(BackupFileReader files) {
       this.files = files;
     }
 

@@ -5,7 +5,7 @@ import java.io.IOException;
 
 /** Reads backups from files and URLs. The server implements it, since it knows the format. */
 @FunctionalInterface
-public interface BackupFiles {
+public interface BackupFileReader {
   /**
    * A backup that was read.
    *

@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Asks all nodes about their agents. Futures never fail because of a node. Thread-safe. */
-record FleetAgents(String nodeId, ReportingAgents own, NodeConnections links) {
+record ClusterAgentQuery(String nodeId, ReportingAgents own, NodeConnections links) {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
   private static final Backoff QUESTIONS = Backoff.ofMillis(20, 250);

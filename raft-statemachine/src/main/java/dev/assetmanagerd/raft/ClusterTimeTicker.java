@@ -13,14 +13,14 @@ import org.slf4j.LoggerFactory;
  * <p>If no lease, session or reservation can expire, the interval is three seconds. Cluster time
  * then advances only two seconds per entry, which is accurate enough for finding unused assets.
  */
-final class ClusterClock {
+final class ClusterTimeTicker {
   /** How long the leader must be idle before it appends an empty entry (a tick). */
   static final long TICK_MILLIS = 1_000;
 
   /** Time between ticks when cluster time is needed only for finding unused assets. */
   static final long SLOW_TICK_MILLIS = 3_000;
 
-  private static final Logger LOG = LoggerFactory.getLogger(ClusterClock.class);
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterTimeTicker.class);
 
   private final RaftView raft;
   private final ReplaceableRegistry registry;
@@ -28,7 +28,7 @@ final class ClusterClock {
   private final LogEntryFactory entryFactory;
   private final AtomicBoolean inFlight = new AtomicBoolean();
 
-  ClusterClock(
+  ClusterTimeTicker(
       RaftView raft,
       ReplaceableRegistry registry,
       LeaderLogWriter log,

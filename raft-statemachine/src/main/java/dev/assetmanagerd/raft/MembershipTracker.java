@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
  * Tracks the membership in this node's log. Records on disk when this node becomes a member, and
  * passes the other members' addresses to the {@link PeerLink}. Thread-safe.
  */
-final class KnownMembers {
-  private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
+final class MembershipTracker {
+  private static final Logger LOG = LoggerFactory.getLogger(MembershipTracker.class);
 
   private final DataDirectory directory;
   private final Membership membership;
@@ -23,7 +23,7 @@ final class KnownMembers {
   private final PeerLink link;
   private @Nullable List<PeerSpec> reported;
 
-  KnownMembers(DataDirectory directory, Membership membership, String self, PeerLink link) {
+  MembershipTracker(DataDirectory directory, Membership membership, String self, PeerLink link) {
     this.directory = directory;
     this.membership = membership;
     this.self = self;
