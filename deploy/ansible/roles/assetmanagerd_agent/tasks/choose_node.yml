@@ -6,7 +6,6 @@
   delegate_to: "{{ item }}"
   loop: "{{ groups[assetmanagerd_group] }}"
   ignore_unreachable: true
-  run_once: true
   register: assetmanagerd_agent__answers
 
 - name: See that one does
@@ -14,4 +13,3 @@
     that: assetmanagerd_agent__reached | length > 0
     fail_msg: "None of {{ groups[assetmanagerd_group] | join(', ') }} was reached and has the package."
     quiet: true
-  run_once: true
