@@ -242,7 +242,10 @@ final class VmOwnership {
     HostState message = complete(request, claim);
     SyncVmResponse answer = protocol.request(message);
     if (!answer.getOwns()) {
-      claims.remove(claim);
+      // With a truncated history the refusal may be unrecorded, so the claim needs a release.
+      if (!answer.getHistory().getTruncated()) {
+        claims.remove(claim);
+      }
       throw OwnershipErrors.notGranted(message, answer);
     }
     return grant(protocol.updated(claim, answer), answer.getVm(), answer.getVm().getHead().getId());
