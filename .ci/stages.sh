@@ -25,6 +25,7 @@ stage_quick() {
   local stale=api-server/target/lib/gson-0.1.jar
   install -D /dev/null $stale
   mvn -B -ntp verify
+  touch "$work/jars"
   [[ ! -e $stale ]] || { echo "the build has kept $stale"; return 1; }
 }
 
@@ -108,7 +109,7 @@ stage_faults() {
 }
 
 stage_conformance() {
-  is_chosen quick || build
+  [[ -e $work/jars ]] || build
   use_newer_jdk
   cluster-tests/conformance/run.sh
 }

@@ -309,6 +309,7 @@ class DataDirectoryOfAnOlderProgramTest {
         .isZero();
     DurableFiles.deleteRecursively(directory.resolve("data"));
     DurableFiles.deleteRecursively(directory.resolve("agent"));
+    DurableFiles.deleteRecursively(directory.resolve("agent-cache"));
     try (NodeServer server = NodeServer.start(config());
         TestAgent agent = agentOfFixture()) {
       awaitReady();

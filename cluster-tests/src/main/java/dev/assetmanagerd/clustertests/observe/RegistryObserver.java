@@ -22,7 +22,7 @@ public final class RegistryObserver extends Observer {
   /** The name of the counter of leases whose asset was checked. */
   public static final String LEASES_COMPARED = "leases compared";
 
-  private static final Duration PAUSE = Duration.ofMillis(200);
+  private static final Duration PAUSE = Duration.ofMillis(20);
 
   private final AssetClient client;
   private final LeaseBook book;
