@@ -112,7 +112,7 @@
     <profile>
       <id>full</id>
       <properties>
-        <test.forks>4</test.forks> <!-- with three, the cores are idle half of the time -->
+        <test.forks>5</test.forks> <!-- with four, the cores are idle a third of the time -->
       </properties>
     </profile>
   </profiles>

@@ -71,7 +71,13 @@
                   <arg value="${project.version}"/>
                 </exec>
                 <echo file="${project.build.directory}/version.properties" message="build.version=${printed}"/>
-                <echo file="${project.build.outputDirectory}/dev/assetmanagerd/process/version" message="${printed}"/>
+                <!-- Rewriting an unchanged file would rebuild the jar, and so invalidate its class archives. -->
+                <echo file="${project.build.directory}/version" message="${printed}"/>
+                <copy todir="${project.build.outputDirectory}/dev/assetmanagerd/process" overwrite="true">
+                  <fileset dir="${project.build.directory}" includes="version">
+                    <different targetdir="${project.build.outputDirectory}/dev/assetmanagerd/process"/>
+                  </fileset>
+                </copy>
                 <!-- The launcher would take jars of other versions, too. -->
                 <pathconvert refid="maven.runtime.classpath" property="current.libraries" pathsep=",">
                   <regexpmapper from="[^/]+$" to="lib/\0"/>
