@@ -150,7 +150,7 @@ public final class SaveCallHandler {
     try (VmFiles directory = preparation.open(CallScope.current(), path)) {
       releaseMemory = memory.acquire(directory, named);
       boolean abandoned = !UnaryResponses.isAwaited();
-      SaveInput input = directories.recordAttempt(directory, path, named, adapter);
+      SaveInput input = directories.recordAttempt(directory, path, named, isReplay(call), adapter);
       if (abandoned) {
         UnaryResponses.checkAwaited(); // a call that times out from here on still makes its copy
       }
@@ -225,6 +225,14 @@ public final class SaveCallHandler {
   private static String callerKey() {
     CallScope scope = CallScope.current();
     return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
+  }
+
+  /** Whether this request was already accepted with the same idempotency key. */
+  public boolean isReplay(Message request) {
+    return journal
+        .withKey(callerKey(), clock.instant())
+        .filter(entry -> request.equals(entry.hasSave() ? entry.getSave() : entry.getRequest()))
+        .isPresent();
   }
 
   /** Returns what an earlier call with this idempotency key has got. */

@@ -62,7 +62,7 @@ record SaveVmHandler(
       claim = requireOwner(request, found);
     } catch (StatusRuntimeException e) {
       Map<String, String> advice =
-          host.directories().recordRefused(request)
+          host.directories().recordRefused(request, snapshots.publisher().isReplay(request))
               ? Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true")
               : Map.of();
       Optional<Publication> replay = snapshots.publisher().repeated(request);

@@ -53,7 +53,8 @@ class AbsentDirectoryTest extends SaveFixture {
 
   @Test
   void callerCanVouchForTheDiffThatCouldNotBeRead() throws IOException {
-    new VmDirectories(records, placement).recordRefused(paused("saved", true).build());
+    new VmDirectories(records, placement)
+        .recordRefused(paused("saved", true).build(), /* replay= */ false);
     Files.move(home.resolve("away"), vm);
 
     assertNextDiffIsRejected();

@@ -308,7 +308,7 @@ abstract class SaveFixture {
       Publication save =
           pipeline.run(
               directory,
-              records.recordAttempt(directory, vm.toString(), named, adapter),
+              records.recordAttempt(directory, vm.toString(), named, /* replay= */ false, adapter),
               new SaveReceipt("s" + calls, "lease", now, "key" + calls, Map.of(), true));
       assertThat(Warnings.of(save.getResponse()))
           .noneMatch(warning -> warning.getReason().equals("OTHER"));

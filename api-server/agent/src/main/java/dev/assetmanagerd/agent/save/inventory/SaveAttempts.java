@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Adds an attempt to save to the record of its directory.
@@ -52,6 +53,23 @@ final class SaveAttempts {
                       .build());
             });
     return next.build();
+  }
+
+  /** Whether no file that could be memory or state was written since the last accepted save. */
+  static boolean hasNoNewSnapshot(SaveInput input) {
+    var saved = input.record().getPublishedMap().values();
+    long since = saved.stream().mapToLong(Placed::getModifiedNanos).max().orElse(Long.MIN_VALUE);
+    return Stream.concat(
+            input.files().stream()
+                .filter(file -> file.isDiff() || file.role() != VmFileRole.DISK)
+                .map(SaveFile::source),
+            input.inventory().files().values().stream()
+                .filter(
+                    file ->
+                        !file.is(Trait.PREPARED_DISK) && !DiskDetector.isAuxiliary(file.name())))
+        .allMatch(
+            file ->
+                file.modifiedNanos() < since || saved.stream().anyMatch(file::isUnchangedSince));
   }
 
   /** The pages that the VMM may have written for this attempt, by the names in the save. */

@@ -79,7 +79,7 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
    * @return whether the next snapshot of one of them must be a full one
    */
   @CanIgnoreReturnValue
-  public boolean recordRefused(SaveVmRequest save) {
+  public boolean recordRefused(SaveVmRequest save, boolean replay) {
     boolean needsFull = false;
     for (DirectoryRecord record : List.copyOf(records.includingAbsent())) {
       if (record.getLast().getInfo().getVm().getName().equals(save.getName())
@@ -96,6 +96,7 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
                       directory,
                       record.getPath(),
                       save.getFilesList(),
+                      replay,
                       inventory ->
                           SaveVmAdapter.request(save, Claim.getDefaultInstance(), inventory))
                   .record();

@@ -175,12 +175,15 @@ public final class VmDirectoryRecords {
    * Takes the inventory for a save, and records the attempt.
    *
    * @param named the files that the caller has named
+   * @param replay whether the call has the idempotency key of an accepted save. It is then an
+   *     attempt only if the caller has reused the key for a new snapshot
    * @param adapter turns the call into a request
    */
   public SaveInput recordAttempt(
       VmFiles directory,
       String path,
       List<SnapshotFile> named,
+      boolean replay,
       Function<VmDirectoryInventory, SaveRequest> adapter)
       throws IOException {
     // The VM's directory may be unmounted, so that the path leads to another one.
@@ -196,7 +199,10 @@ public final class VmDirectoryRecords {
                   : begin(directory, path).build(),
               named);
       SaveInput input = SaveInput.read(directory, adapter.apply(inventory), inventory);
-      DirectoryRecord record = SaveAttempts.recorded(directory, input);
+      DirectoryRecord record =
+          replay && SaveAttempts.hasNoNewSnapshot(input)
+              ? input.record()
+              : SaveAttempts.recorded(directory, input);
       if (before.equals(Optional.of(record)) || putIf(record, before::equals)) {
         return input.withRecord(record);
       }
