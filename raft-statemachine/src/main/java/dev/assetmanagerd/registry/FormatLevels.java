@@ -126,6 +126,8 @@ public final class FormatLevels {
         || edit.getRequiresCount() > 0
         || !head.getImage().isEmpty()
         || head.getWarningsCount() > 0
+        || !head.getIntactSave().isEmpty()
+        || !head.getIntactCheckpoint().isEmpty()
         || !command.getRegisterSet().getSnapshot().getImage().isEmpty()
         || !command.getRemoveVm().getUid().isEmpty()
         || !command.getEraseVm().getUid().isEmpty();

@@ -95,12 +95,12 @@ final class Script {
       return "";
     } catch (Exception | AssertionError e) {
       String failure =
-          "%nRepeat with %s=%d and -Dsimulation.rounds=1%n%s%nFAILED: %s"
+          "%nRepeat with %s=%d and -Dsimulation.rounds=1%nFAILED: %s%s"
               .formatted(
                   CI_SEED.isPresent() ? "CI_SEED" : "-Dsimulation.seed",
                   seed,
-                  String.join("\n", lines),
-                  Throwables.getStackTraceAsString(e));
+                  Throwables.getStackTraceAsString(e), // first, because CI shortens long messages
+                  String.join("\n", lines));
       System.out.println(failure); // at once, because the other rounds may take long
       return failure;
     }

@@ -117,7 +117,16 @@ final class SiteVm {
 
   private Call.Answer<?> tryToSave() throws IOException {
     guest.work();
-    boolean checkpoint = script.oneIn(8);
+    return tryToSave(script.oneIn(8));
+  }
+
+  void saveCheckpoint() throws IOException {
+    guest.work();
+    tryToSave(true).ok();
+    calls.await(guest.host).ok();
+  }
+
+  private Call.Answer<?> tryToSave(boolean checkpoint) throws IOException {
     var answer =
         calls
             .save(
@@ -303,6 +312,7 @@ final class SiteVm {
       start(script.anyOf(hosts));
     }
     saveDurably();
+    checkSaves(node); // the store would show a wrong deletion only later
     return true;
   }
 
@@ -344,7 +354,7 @@ final class SiteVm {
     }
   }
 
-  private void restore(SimulatedNode node, Vm vm, String save) {
+  void restore(SimulatedNode node, Vm vm, String save) {
     String head = calls.restore(node, save).ok().getVm().getHead().getId();
     oracle.add(calls.name(), head, save, oracle.content(save), false);
     oracle.chosen(head, vm);

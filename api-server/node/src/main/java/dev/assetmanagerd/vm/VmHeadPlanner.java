@@ -1,5 +1,7 @@
 package dev.assetmanagerd.vm;
 
+import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.Warning;
@@ -283,14 +285,14 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
           .filter(id -> isCopy(id, source))
           .forEach(head.getEditBuilder()::addRemoveCheckpoints);
     } else {
-      String own = snapshots.find(former).orElseThrow().getNote().getCheckpoint();
-      String text =
-          own.isEmpty() ? "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds()) : own;
-      head.setCheckpoint(text);
-      warnings.add(
-          WarningReason.CHECKPOINT_KEPT.of(
-              "the former head stays as the checkpoint " + ApiErrors.quoted(text),
-              Map.of("checkpoint", text, "save_id", former)));
+      String text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
+      head.setCheckpoint(keep("the former head", former, text, warnings));
+      // Nobody can go back to a damaged head, and retention would soon delete the saves before it.
+      String intact = snapshots.kept(name).stream().filter(this::isIntact).findFirst().orElse(former);
+      if (!List.of(former, source.id()).contains(intact) && vms.view().has(FormatFeature.VM_IDENTITY)) {
+        head.setIntactSave(intact)
+            .setIntactCheckpoint(keep("the newest intact save", intact, "intact " + text, warnings));
+      }
     }
     CreateSetRequest.Builder set =
         set(name, vms.options(name).toBuilder().putAllRequires(edit.getRequiresMap()), source);
@@ -302,6 +304,21 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
             edit.getRequiresMap(), key -> resumes || !HostProperties.OF_MEMORY.contains(key)));
     return new Plan(
         set.addAncestors(snapshots.names(former).get(1)).build(), head.build(), warnings);
+  }
+
+  private boolean isIntact(String save) {
+    return vms.view().asset(save).orElseThrow().getStatus() != AssetStatus.ASSET_STATUS_ERROR;
+  }
+
+  /** Returns the checkpoint name under which a save stays, and adds the warning that says so. */
+  private String keep(String what, String save, String newName, List<Warning> warnings) {
+    String own = vms.view().snapshots().find(save).orElseThrow().getNote().getCheckpoint();
+    String name = own.isEmpty() ? newName : own;
+    warnings.add(
+        WarningReason.CHECKPOINT_KEPT.of(
+            what + " stays as the checkpoint " + ApiErrors.quoted(name),
+            Map.of("checkpoint", name, "save_id", save)));
+    return name;
   }
 
   private static CreateSetRequest.Builder set(

@@ -107,6 +107,12 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
     return other.isEmpty() ? source : "vm:" + other;
   }
 
+  private static void nameIfUnnamed(SaveRows saves, String id, String checkpoint) {
+    if (saves.find(id).orElseThrow().getNote().getCheckpoint().isEmpty()) {
+      saves.setCheckpoint(id, checkpoint);
+    }
+  }
+
   private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
     NewHead head = command.getHead();
     if (head.hasCreate()) {
@@ -119,10 +125,11 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
     }
     if (command.hasHead()) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
-      vms.snapshots()
-          .newest(name)
-          .filter(id -> vms.snapshots().find(id).orElseThrow().getNote().getCheckpoint().isEmpty())
-          .ifPresent(id -> vms.snapshots().setCheckpoint(id, head.getCheckpoint()));
+      SaveRows saves = vms.snapshots();
+      saves.newest(name).ifPresent(id -> nameIfUnnamed(saves, id, head.getCheckpoint()));
+      if (saves.kept(name).contains(head.getIntactSave())) {
+        nameIfUnnamed(saves, head.getIntactSave(), head.getIntactCheckpoint());
+      }
       return vm;
     }
     if (command.getClaim() != 0) {
