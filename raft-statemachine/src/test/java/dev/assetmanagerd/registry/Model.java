@@ -123,7 +123,7 @@ final class Model {
       case EXPIRE_VM -> vms.expire(command.getExpireVm().getName());
       case SYNC_VM -> managed.sync(command.getSyncVm().getState());
       case FORCE_RELEASE -> managed.force(command.getForceRelease());
-      case REMOVE_VM -> managed.remove(command.getRemoveVm().getForce());
+      case REMOVE_VM -> managed.remove(command.getRemoveVm());
       case UNDELETE_VM -> managed.undelete();
       case MERGE_VM -> managed.merge(command.getMergeVm());
       case ERASE_VM -> erasures.erase(command.getEraseVm());

@@ -69,6 +69,9 @@ final class ModelErasures {
     if (model.store.isMoving()) {
       return Model.no(Rule.RULE_STORE_MOVE, "erase");
     }
+    if (!vm.isMeantBy(c.getUid())) {
+      return ModelManagedVm.REPLACED;
+    }
     String outcome = vm.state.getDeleted() ? ModelManagedVm.DONE : vm.remove(c.getForce());
     if (outcome.equals(ModelManagedVm.DONE)) {
       vm.changed();

@@ -7,6 +7,7 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
@@ -22,6 +23,7 @@ final class ModelManagedVm {
   static final String DONE = "VM changed";
   static final String NEW_OWNER = "VM changed its owner";
   static final String UNKNOWN = Model.no(Rule.RULE_VM_NOT_FOUND, "name");
+  static final String REPLACED = Model.no(Rule.RULE_VM_REPLACED, "uid");
 
   /** Only the fields that the rules read. */
   final VmRecord.Builder state = VmRecord.newBuilder().setRevision(1).setDeleted(true);
@@ -170,6 +172,15 @@ final class ModelManagedVm {
       changed();
     }
     return DONE;
+  }
+
+  /** A command without a uid means whichever VM has the name. */
+  boolean isMeantBy(String uid) {
+    return uid.isEmpty() || uid.equals(uid());
+  }
+
+  String remove(RemoveVm c) {
+    return state.getDeleted() || isMeantBy(c.getUid()) ? remove(c.getForce()) : REPLACED;
   }
 
   String remove(boolean force) {

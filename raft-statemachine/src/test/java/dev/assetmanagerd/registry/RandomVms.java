@@ -107,13 +107,19 @@ final class RandomVms {
   }
 
   Command.Builder deleteOrUndelete() {
+    String uid = oneIn(2) ? "" : mostly(vm.uid());
     return switch (random.nextInt(3)) {
       case 0 ->
-          Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(NAME).setForce(oneIn(2)));
+          Command.newBuilder()
+              .setRemoveVm(RemoveVm.newBuilder().setName(NAME).setUid(uid).setForce(oneIn(2)));
       case 1 ->
           Command.newBuilder()
               .setEraseVm(
-                  EraseVm.newBuilder().setName(NAME).setForce(oneIn(2)).setBackendValue(backend()));
+                  EraseVm.newBuilder()
+                      .setName(NAME)
+                      .setUid(uid)
+                      .setForce(oneIn(2))
+                      .setBackendValue(backend()));
       default -> Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(NAME));
     };
   }
