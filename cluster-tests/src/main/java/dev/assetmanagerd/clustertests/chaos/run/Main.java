@@ -38,8 +38,8 @@ import picocli.CommandLine.Parameters;
     description = "Does harm to clusters under load and checks what they promise.")
 public final class Main implements Callable<Integer> {
 
-  /** No run that looks for a planted bug starts after this time. */
-  private static final Duration FIND_MAX = Duration.ofMinutes(4);
+  /** A planted bug counts as missed after so many runs. */
+  private static final int FIND_RUNS = 4;
 
   @Parameters(
       arity = "0..*",
@@ -341,18 +341,14 @@ public final class Main implements Callable<Integer> {
     return runs;
   }
 
-  /**
-   * Repeats the run until the bug is found or the time is up, because bugs show less often on slow
-   * machines.
-   */
+  /** Repeats the run until the bug is found, because bugs show less often on slow machines. */
   private Ended find(String name, PlantedBug planted, Scenario scenario, long its)
       throws Exception {
-    long begin = System.nanoTime();
     for (long next = its; ; next++) {
       ChaosResult result =
           new ChaosRun(options(scenario, next, Optional.of(planted)), System::nanoTime).run();
       boolean found = planted.isSeenIn(result.broken());
-      if (found || System.nanoTime() - begin > FIND_MAX.toNanos()) {
+      if (found || next - its + 1 == FIND_RUNS) {
         String remark =
             "%s, run %d, see %s"
                 .formatted(result.notKept(), next - its + 1, result.options().directory());
@@ -368,7 +364,7 @@ public final class Main implements Callable<Integer> {
             name ->
                 switch (name) {
                   case SaveRun.ID, VmRun.ID -> Stream.<Scenario>empty();
-                  case "all" -> Nemeses.all().stream().map(Scenario::of);
+                  case "all" -> Scenario.all().stream();
                   default ->
                       AgentScenario.named(name).isEmpty()
                           ? Stream.of(Scenario.named(name))

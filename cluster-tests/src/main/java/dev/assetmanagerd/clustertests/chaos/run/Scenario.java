@@ -1,8 +1,10 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemeses;
 import dev.assetmanagerd.clustertests.chaos.nemesis.Nemesis;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
@@ -21,8 +23,30 @@ record Scenario(String id, List<Nemesis> nemeses) {
   /** The scenario in which all nemeses take turns. */
   static final String MIX = "mix";
 
+  private static final int LINK_FAULTS_PER_CLUSTER = 3;
+
   Scenario {
     nemeses = List.copyOf(nemeses);
+  }
+
+  /**
+   * Returns scenarios that have each nemesis once. Faults of links share clusters, because they
+   * leave no damage, and starting a cluster is expensive.
+   */
+  static List<Scenario> all() {
+    List<Scenario> all = new ArrayList<>();
+    List<String> ofLinks = new ArrayList<>();
+    for (Nemesis nemesis : Nemeses.all()) {
+      if (nemesis.needs().contains(FaultPrerequisite.LINKS)) {
+        ofLinks.add(nemesis.id());
+      } else {
+        all.add(of(nemesis));
+      }
+    }
+    for (List<String> ids : Lists.partition(ofLinks, LINK_FAULTS_PER_CLUSTER)) {
+      all.add(named(String.join("+", ids)));
+    }
+    return all;
   }
 
   /** Returns the scenario of a single nemesis. */

@@ -224,6 +224,8 @@ public final class ImageClient implements Runnable {
     purge(small);
     prepareLast(stored, 0);
     purge(stored);
+    // On a busy machine, registering it could use up all the time of the last prepare.
+    repeat(SET_UP_MAX, () -> steps.ensure(large).isEmpty());
     prepareLast(large, LAST_AHEAD);
     purge(large);
   }
@@ -245,7 +247,11 @@ public final class ImageClient implements Runnable {
   }
 
   private static void repeat(BooleanSupplier fails) {
-    long deadline = System.nanoTime() + LAST_CALL_MAX.toNanos();
+    repeat(LAST_CALL_MAX, fails);
+  }
+
+  private static void repeat(Duration most, BooleanSupplier fails) {
+    long deadline = System.nanoTime() + most.toNanos();
     while (fails.getAsBoolean()
         && System.nanoTime() - deadline < 0
         && pause(new CountDownLatch(1), POLL_MILLIS)) {

@@ -47,7 +47,7 @@ public final class Workload implements AutoCloseable {
   /** The directory, below that of all VMs, into which sets are prepared. */
   public static final String SET_VMS = "sets";
 
-  private static final Duration RELEASE_MAX = Duration.ofSeconds(60);
+  private static final Duration RELEASE_MAX = ImageClient.SET_UP_MAX.plusSeconds(60);
   private static final int RUN_ID_CHARS = 6;
 
   /**
