@@ -20,10 +20,18 @@ copy_sources() { # DIRECTORY
   git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$1"
 }
 
+# A run that includes "coverage" measures these stages, instead of repeating them.
+measure_coverage_of() { # STAGE
+  is_chosen coverage || return 0
+  use_jacoco
+  touch "$work/measured-$1"
+}
+
 stage_quick() {
   # The launcher loads every jar there, so a build must remove the libraries of an earlier one.
   local stale=api-server/target/lib/gson-0.1.jar
   install -D /dev/null $stale
+  measure_coverage_of quick
   mvn -B -ntp verify
   touch "$work/jars"
   [[ ! -e $stale ]] || { echo "the build has kept $stale"; return 1; }
@@ -32,9 +40,8 @@ stage_quick() {
 # Reports what the quick and slow tests run inside their own JVMs.
 stage_coverage() {
   local module options=()
-  use_jacoco
-  stage_quick
-  stage_slow
+  [[ -e $work/measured-quick ]] || stage_quick
+  [[ -e $work/measured-slow ]] || stage_slow
   for module in raft-statemachine storage{,/base} api-server/{rpc,client,cli,common,host,agent,node,app}; do
     options+=(--classfiles "$module/target/classes" --sourcefiles "$module/src/main/java")
   done
@@ -83,6 +90,7 @@ stage_slow() {
   local name excluded=faults
   for name in "${short[@]}"; do is_chosen "$name" || excluded+=" | $name"; done
   use_packaged_release $last_release
+  measure_coverage_of slow
   use_tools_of_slow_tests
   ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
   rm -rf "$work/s3mock" # stops the server that the JVMs have shared
@@ -136,18 +144,20 @@ stage_clients() {
   deploy/site/build --check
 }
 
+# The parts are independent and long, so one failure does not stop the others.
 stage_compatibility() {
-  upgrades_from_older_releases
-  tests_without_root
-  containers
+  local part broken=()
+  for part in "${older_releases[@]/#/upgrade_from }" tests_without_root containers; do
+    echo "--- $part (minute $((SECONDS / 60)))"
+    $part & # "set -e" would have no effect before "||"
+    wait $! || broken+=("$part")
+  done
+  [[ ${#broken[@]} == 0 ]] || { printf 'FAILED: %s\n' "${broken[@]}"; return 1; }
 }
 
-upgrades_from_older_releases() {
-  local commit
-  for commit in "${older_releases[@]}"; do
-    use_release "$commit"
-    tests_of cluster-tests -Dtest=RollingUpgradeTest
-  done
+upgrade_from() { # COMMIT
+  use_release "$1"
+  tests_of cluster-tests -Dtest=RollingUpgradeTest
 }
 
 # Some tests check what only other users than root are refused.
