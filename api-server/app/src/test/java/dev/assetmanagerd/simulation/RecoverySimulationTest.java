@@ -1,13 +1,14 @@
 package dev.assetmanagerd.simulation;
 
-import dev.assetmanagerd.vm.v1.Save;
-import dev.assetmanagerd.vm.v1.Vm;
 import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.packing.TinyFilesAreLarge;
 import dev.assetmanagerd.simulation.Incident.RegistryFault;
 import dev.assetmanagerd.simulation.Incident.StoreFault;
 import dev.assetmanagerd.simulation.Script.Step;
+import dev.assetmanagerd.vm.v1.Save;
+import dev.assetmanagerd.vm.v1.Vm;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

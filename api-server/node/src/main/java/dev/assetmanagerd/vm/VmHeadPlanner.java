@@ -1,9 +1,8 @@
 package dev.assetmanagerd.vm;
 
-import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.api.v1.AssetStatus;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
+import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -20,6 +19,7 @@ import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.SetService;
@@ -288,10 +288,13 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
       String text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
       head.setCheckpoint(keep("the former head", former, text, warnings));
       // Nobody can go back to a damaged head, and retention would soon delete the saves before it.
-      String intact = snapshots.kept(name).stream().filter(this::isIntact).findFirst().orElse(former);
-      if (!List.of(former, source.id()).contains(intact) && vms.view().has(FormatFeature.VM_IDENTITY)) {
+      String intact =
+          snapshots.kept(name).stream().filter(this::isIntact).findFirst().orElse(former);
+      if (!List.of(former, source.id()).contains(intact)
+          && vms.view().has(FormatFeature.VM_IDENTITY)) {
         head.setIntactSave(intact)
-            .setIntactCheckpoint(keep("the newest intact save", intact, "intact " + text, warnings));
+            .setIntactCheckpoint(
+                keep("the newest intact save", intact, "intact " + text, warnings));
       }
     }
     CreateSetRequest.Builder set =
