@@ -61,7 +61,7 @@ final class IncomingCallDispatcher {
   private record Negotiated(
       @Nullable Duration timeout, Compression request, Compression response) {}
 
-  private final Http2UploadWindows windows = new Http2UploadWindows();
+  private final Http2FlowControl flowControl = new Http2FlowControl();
   private final Limits limits;
   private final Memory ofClients;
   private final Memory ofNodes;
@@ -94,8 +94,10 @@ final class IncomingCallDispatcher {
       ServiceRequestContext ctx,
       HttpRequest request,
       BiConsumer<RpcServerCall, HttpResponse> started) {
-    if (method.requestStreaming() && !method.responseStreaming()) {
-      windows.widen(ctx);
+    if (method.responseStreaming()) {
+      Http2FlowControl.lengthenTurns(ctx);
+    } else if (method.requestStreaming()) {
+      flowControl.widenWindow(ctx);
     }
     // If both sides stream, a handler that cannot send stops reading.
     boolean bidirectional = method.requestStreaming() && method.responseStreaming();

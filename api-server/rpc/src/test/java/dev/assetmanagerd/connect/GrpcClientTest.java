@@ -21,6 +21,7 @@ import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
+import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
 import io.grpc.reflection.v1.ServerReflectionRequest;
@@ -30,6 +31,12 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.ClientResponseObserver;
 import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -39,6 +46,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -89,6 +97,50 @@ class GrpcClientTest {
     assertThat(status).isNotNull();
     assertThat(status.getDetailsList())
         .containsExactly(Any.pack(Probe.newBuilder().setText("detail").build()));
+  }
+
+  @Test
+  void parallelDownloadsAreNotCutIntoTinyFrames() {
+    AtomicLong received = new AtomicLong();
+    NioSocketChannel socket = new NioSocketChannel();
+    socket
+        .pipeline()
+        .addFirst(
+            new ChannelInboundHandlerAdapter() {
+              @Override
+              public void channelRead(ChannelHandlerContext context, Object message) {
+                received.addAndGet(((ByteBuf) message).readableBytes());
+                context.fireChannelRead(message);
+              }
+            });
+    var loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
+    ManagedChannel counted =
+        NettyChannelBuilder.forTarget(channel.authority())
+            .usePlaintext()
+            .eventLoopGroup(loop)
+            .channelFactory(() -> socket)
+            .build();
+    try {
+      var request = DownloadRequest.newBuilder().setChunks(16).setChunkBytes(256 << 10).build();
+      var downloads =
+          Stream.generate(() -> ProbeServiceGrpc.newBlockingStub(counted).download(request))
+              .limit(4)
+              .toList();
+      long data = 0;
+      for (int chunk = 0; chunk < request.getChunks(); chunk++) {
+        for (var download : downloads) {
+          data += download.next().getData().size();
+        }
+      }
+
+      long frameHeaderBytes = 9;
+      assertThat(data / ((received.get() - data) / frameHeaderBytes))
+          .as("the mean size of a frame")
+          .isGreaterThan(6 << 10);
+    } finally {
+      counted.shutdownNow();
+      var unused = loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+    }
   }
 
   @Test

@@ -31,7 +31,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerBlobStream implements SparseChannel {
   private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
-  private static final int AHEAD = 4;
+
+  /**
+   * The HTTP/2 window keeps the connection busy. More parsed messages would only survive garbage
+   * collections in an agent's small heap.
+   */
+  private static final int AHEAD = 1;
+
   private static final long LENGTH_MAX = 64L << 20;
 
   private final String nodeId;
