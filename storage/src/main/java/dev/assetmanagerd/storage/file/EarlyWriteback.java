@@ -14,7 +14,7 @@ import java.util.Objects;
 public final class EarlyWriteback implements AutoCloseable {
   private static final int SYNC_FILE_RANGE_WAIT = 1;
   private static final int SYNC_FILE_RANGE_WRITE = 2;
-  private static final long STEP_BYTES = 8 << 20;
+  static final long STEP_BYTES = 8 << 20;
   private static final int STEPS_AHEAD = 8;
 
   private final Path file;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.storage.place;
 
+import dev.assetmanagerd.storage.file.BackgroundWriteback;
 import dev.assetmanagerd.storage.file.BufferPool;
 import dev.assetmanagerd.storage.file.ByteRangeList;
-import dev.assetmanagerd.storage.file.EarlyWriteback;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -88,12 +88,13 @@ public final class DiffRanges {
    * Copies ranges into holes of the target, except blocks of zeros. Returns the {@link SparseCrc}
    * of the copy.
    */
-  static int copy(Path source, List<Data> ranges, Path target, long sizeBytes) throws IOException {
+  static int copy(
+      Path source, List<Data> ranges, Path target, long sizeBytes, BackgroundWriteback writeback)
+      throws IOException {
     SparseCrc crc = new SparseCrc();
     long summed = 0;
     try (SparseReader in = SparseReader.open(source, 0);
-        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw");
-        EarlyWriteback flush = new EarlyWriteback(target)) {
+        RandomAccessFile out = new RandomAccessFile(target.toFile(), "rw")) {
       out.setLength(sizeBytes);
       ByteBuffer buffer = BufferPool.take();
       for (Data range : ranges) {
@@ -109,7 +110,7 @@ public final class DiffRanges {
           crc.writeZeros(at - summed);
           crc.write(buffer.flip().duplicate());
           SparseFiles.write(out.getChannel(), buffer, at);
-          flush.wrote(at, count);
+          writeback.wrote(at, count);
           at += count;
           summed = at;
         }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.sun.jna.LastErrorException;
+import dev.assetmanagerd.storage.file.BackgroundWriteback;
 import dev.assetmanagerd.storage.file.Ext4Options;
 import dev.assetmanagerd.storage.file.FileExtents;
 import dev.assetmanagerd.storage.file.LibC;
@@ -233,12 +234,13 @@ public final class VmFile {
   @CanIgnoreReturnValue
   public int copyTo(Path target) throws IOException {
     Files.createFile(target, PosixFilePermissions.asFileAttribute(PrivateBlobSharing.OWNER_WRITES));
-    try {
-      int copied = DiffRanges.copy(held.path(), data(), target, sizeBytes());
+    try (BackgroundWriteback writeback = new BackgroundWriteback(target)) {
+      int copied = DiffRanges.copy(held.path(), data(), target, sizeBytes(), writeback);
       // Writes through a mapping may leave the file's times unchanged, so it is read again.
       if (crc() != copied) {
         throw changed();
       }
+      writeback.finish();
       return copied;
     } catch (EOFException e) {
       throw changed();
