@@ -42,6 +42,7 @@ import java.util.stream.IntStream;
 final class ImageTransfers {
   private static final int WARM_UP_MIB = 128;
   private static final String UPLOAD = "asset upload";
+  private static final String CHECKED = "the same, with all checksums of an upload";
 
   /**
    * @param cpu the seconds of the command and this process, the nodes, the agent and MinIO
@@ -84,9 +85,18 @@ final class ImageTransfers {
         newImage(mib);
         site.time(
             up.get(0),
-            "openssl dgst -sha256 image & "
+            "openssl dgst -sha256 -binary image >digest & "
                 + S3Tool.CURL.upload(server, image, object)
                 + "; wait $!");
+        // A lower bound for our upload: the client's and the node's sparse digest, the SHA-256, the
+        // checksums that S3 verifies, and the spool file, all at once and without the first hop.
+        baselines.put(CHECKED, up);
+        site.time(
+            CHECKED,
+            "for i in 1 2 3 4; do openssl dgst -sha256 image & done; cp image copy & "
+                + S3Tool.CURL.upload(server, image, object)
+                + " -H \"x-amz-checksum-sha256: $(base64 digest)\"; wait");
+        verifyAndDelete(copy);
         site.time(
             down.get(0),
             S3Tool.CURL.download(server, object, copy)

@@ -5,7 +5,6 @@ import static dev.assetmanagerd.clustertests.bench.SyntheticVm.Snapshot.FULL;
 import static dev.assetmanagerd.clustertests.bench.VmFleet.MIB;
 import static dev.assetmanagerd.clustertests.bench.VmFleet.PAGE;
 
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.RealServer;
 import java.net.URI;
 import java.nio.file.Path;
@@ -64,11 +63,12 @@ record MoveCases(
 
       SyntheticVm vm = LargeVmCases.boot(home, "moved", mib);
       vm.pause(home, FULL);
-      // Otherwise the kernel would write it back during whichever measurement comes first.
-      DurableFiles.syncFile(vm.directory(home).resolve("memory.new"));
+      plain.settle(vm.directory(home));
       SaveResumeCost archived =
           baseline(size + "save with tar, zstd -1 -T0 and curl", plain.save(vm.directory(home)));
+      plain.settle(vm.directory(home));
       SaveResumeCost copied = baseline(size + "cp and sync", plain.copy(vm.directory(home)));
+      plain.settle(vm.directory(home));
       SaveResumeCost first = row(size + "first save", vm.measurePausedSave(home, FULL));
       vm.removeDirectory(home);
       SaveResumeCost restored =

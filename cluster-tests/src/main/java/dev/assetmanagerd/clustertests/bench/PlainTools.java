@@ -5,6 +5,8 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.SparseReader;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -29,6 +31,19 @@ final class PlainTools implements AutoCloseable {
     this.work = Files.createDirectories(work);
     this.store = store;
     this.object = RealServer.MINIO.shared().newBucket() + "/vm";
+  }
+
+  /**
+   * Gives each measurement the same start: an idle disk, and the VM's files in the page cache, as
+   * they are after a pause. Some kernels evict unused pages within seconds.
+   */
+  void settle(Path vm) throws IOException {
+    // In a VM, pages that were freed a moment ago are far quicker to fill than others.
+    shell("sync -f .; sleep 3");
+    // The second pass is quick, and keeps the pages that the first one read early.
+    for (String file : List.of("memory.new", "disk", "memory.new", "disk")) {
+      SparseReader.copy(vm.resolve(file), 0, Long.MAX_VALUE, ByteSink.NONE);
+    }
   }
 
   /** The shortest pause after which the files survive a power cut. */
