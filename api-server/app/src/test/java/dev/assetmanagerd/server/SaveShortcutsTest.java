@@ -353,20 +353,28 @@ class SaveShortcutsTest extends VmFixture {
     boot("xfs", "restored-" + damaged);
     save(host, name, guest.pause(home, true) + ", 'checkpoint': 'early'");
     byte[] early = guest.memory.clone();
-    save(host, name, guest.pause(home, true) + RELEASE);
+    save(host, name, guest.pause(home, true) + ", 'checkpoint': 'late'" + RELEASE);
     SetFile later = assertStored();
+    byte[] late = guest.memory.clone();
     host = agentOn("xfs", name + "-second");
     resume("later");
-    ok(call(host, "Release", name, ""));
-    assertStored();
-    ok(call(host, "Restore", name, ", 'checkpoint': 'early'"));
-    System.arraycopy(early, 0, guest.memory, 0, early.length);
+    restore("early", early);
     if (damaged) {
       flip(cached(SetFiles.nameOf(later)), 5);
       resume("restored");
     } else {
       assertPatched(later, "restored");
     }
+
+    restore("late", late);
+    resume("undone");
+  }
+
+  private void restore(String checkpoint, byte[] memory) throws Exception {
+    ok(call(host, "Release", name, ""));
+    assertStored();
+    ok(call(host, "Restore", name, ", 'checkpoint': '" + checkpoint + "'"));
+    System.arraycopy(memory, 0, guest.memory, 0, memory.length);
   }
 
   @Test

@@ -181,7 +181,8 @@ final class PackExpansion implements AutoCloseable {
     Optional<SetFile> last = lastVersion();
     return last.isEmpty()
         ? Optional.empty()
-        : withClone(last.get(), (clone, table, source) -> applyDifferences(whole, clone, table));
+        : withClone(
+            last.get(), (clone, table, source) -> applyDifferences(whole, clone, table, source));
   }
 
   /**
@@ -205,12 +206,15 @@ final class PackExpansion implements AutoCloseable {
    * Reads all members, so it also works for a file that was stored whole or restored from a
    * checkpoint.
    */
-  private Optional<Expanded> applyDifferences(LayeredFile whole, Path clone, PageHashTable table)
-      throws IOException {
+  private Optional<Expanded> applyDifferences(
+      LayeredFile whole, Path clone, PageHashTable table, BlobsInUse source) throws IOException {
     Expanded patched = finish(scan(whole, Optional.of(table)).patch(file, clone), clone);
-    return LayeredFile.of(clone).crc() == patched.crc().orElseThrow()
-        ? Optional.of(patched)
-        : Optional.empty();
+    if (LayeredFile.of(clone).crc() == patched.crc().orElseThrow()) {
+      return Optional.of(patched);
+    }
+    // This quarantines a damaged source, which another resume would reflink without reading it.
+    var unused = source.areIntact();
+    return Optional.empty();
   }
 
   private interface Patch {
