@@ -12,6 +12,7 @@ import dev.assetmanagerd.connect.testing.v1.DownloadRequest;
 import dev.assetmanagerd.connect.testing.v1.Probe;
 import dev.assetmanagerd.connect.testing.v1.ProbeServiceGrpc;
 import dev.assetmanagerd.connect.testing.v1.Receipt;
+import io.grpc.DecompressorRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -117,6 +118,7 @@ class GrpcClientTest {
     ManagedChannel counted =
         NettyChannelBuilder.forTarget(channel.authority())
             .usePlaintext()
+            .decompressorRegistry(DecompressorRegistry.emptyInstance())
             .eventLoopGroup(loop)
             .channelFactory(() -> socket)
             .build();
