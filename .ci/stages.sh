@@ -2,6 +2,7 @@
 # The stages of .ci/run. Each can run alone.
 
 last_release=9e79e660
+other_s3_servers=(garage versitygw seaweedfs rclone)
 older_releases=(0b9fb74f 49fb3257 7c82a1b0 867e25fe e8447b49 e804278)
 
 # Builds everything with the packages, once in a run. New jars would need new class archives.
@@ -92,8 +93,12 @@ stage_slow() {
   use_packaged_release $last_release
   measure_coverage_of slow
   use_tools_of_slow_tests
+  if is_chosen operations; then
+    (renice -n 19 -p $BASHPID >/dev/null; use_s3 "${other_s3_servers[@]}") & # compiles while the tests wait
+  fi
   ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
   rm -rf "$work/s3mock" # stops the server that the JVMs have shared
+  wait
   touch "$work/built"
 }
 
@@ -133,7 +138,7 @@ stage_failures() { tagged_tests failures; }
 
 stage_operations() {
   tagged_tests operations
-  use_s3 garage versitygw seaweedfs rclone
+  use_s3 "${other_s3_servers[@]}"
   tests_of api-server/app -Dhistories.count=1000 -Dtest='Real*Server*Test,RepairInObjectStoreTest,RandomHistoriesTest,ReplicasAgreeTest'
 }
 
