@@ -188,7 +188,7 @@ public final class BlobSources implements AutoCloseable {
         peers
             .getUnchecked(address)
             .reconnected()
-            .newCall(BlobServiceGrpc.getReadBlobMethod(), options),
+            .newCall(PeerBlobStream.forOneCall(BlobServiceGrpc.getReadBlobMethod()), options),
         request,
         part,
         request.getUrgent() ? ANSWER_TIMEOUT : PREFETCH_ANSWER_TIMEOUT);
@@ -229,7 +229,7 @@ public final class BlobSources implements AutoCloseable {
             .nodes()
             .newCall(
                 node,
-                BlobServiceGrpc.getReadBlobMethod(),
+                PeerBlobStream.forOneCall(BlobServiceGrpc.getReadBlobMethod()),
                 Deadlines.after(STREAM_TIMEOUT),
                 new RequestSentTracer());
     // A node may have to wait for its store, and there is nobody else to ask.

@@ -10,6 +10,7 @@ import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -32,10 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class PeerBlobStream implements SparseChannel {
   private static final Duration NEXT_ANSWER = Duration.ofSeconds(20);
 
-  /**
-   * The HTTP/2 window keeps the connection busy. More parsed messages would only survive garbage
-   * collections in an agent's small heap.
-   */
+  /** One message is enough, because the HTTP/2 window keeps the connection busy. */
   private static final int AHEAD = 1;
 
   private static final long LENGTH_MAX = 64L << 20;
@@ -86,6 +84,14 @@ public final class PeerBlobStream implements SparseChannel {
     this.nextAnswer = nextAnswer;
     this.nodeId = nodeId;
     this.call = call;
+  }
+
+  /** Returns a copy of a method that reuses its buffers. Make only one stream's call with it. */
+  public static <Q> MethodDescriptor<Q, ReadCachedBlobChunk> forOneCall(
+      MethodDescriptor<Q, ReadCachedBlobChunk> method) {
+    return method.toBuilder()
+        .setResponseMarshaller(new ChunkMarshaller(method.getResponseMarshaller(), AHEAD + 1))
+        .build();
   }
 
   /**

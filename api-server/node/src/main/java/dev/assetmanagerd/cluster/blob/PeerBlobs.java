@@ -109,7 +109,7 @@ public final class PeerBlobs {
       call =
           links.newCall(
               nodeId,
-              NodeServiceGrpc.getReadCachedBlobMethod(),
+              PeerBlobStream.forOneCall(NodeServiceGrpc.getReadCachedBlobMethod()),
               Deadlines.after(STREAM_TIMEOUT),
               new RequestSentTracer());
     } catch (IllegalArgumentException e) { // the member was removed meanwhile
