@@ -370,6 +370,21 @@ class SaveShortcutsTest extends VmFixture {
     resume("undone");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damageFoundInOneVersionDoesNotComeBackFromAnother(boolean inEarlier) throws Exception {
+    boot("xfs", "shared-" + inEarlier);
+    Sha256 earlier = SetFiles.nameOf(assertStored());
+    save(host, name, guest.pause(home, true) + RELEASE);
+    Sha256 later = SetFiles.nameOf(assertStored());
+    flip(cached(earlier), 5);
+    flip(cached(later), 5); // on the device, they share this block
+
+    assertThat(host.cache().verify(inEarlier ? earlier : later)).isFalse();
+
+    resume("again");
+  }
+
   private void restore(String checkpoint, byte[] memory) throws Exception {
     ok(call(host, "Release", name, ""));
     assertStored();

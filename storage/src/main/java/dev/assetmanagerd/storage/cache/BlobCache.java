@@ -335,6 +335,14 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   }
 
   @Override
+  public void checkBeforeReflink(Sha256 digest) throws IOException {
+    Optional<CacheEntry> there = contents.peek(digest);
+    if (there.isPresent()) {
+      verifier.checkBeforeReflink(there.get());
+    }
+  }
+
+  @Override
   public boolean verifyQuickly(Sha256 digest) throws IOException {
     Optional<CacheEntry> there = contents.hold(digest, true);
     try {

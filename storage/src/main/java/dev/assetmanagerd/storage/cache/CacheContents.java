@@ -198,6 +198,10 @@ final class CacheContents {
     changed.add(entry);
   }
 
+  synchronized boolean wasVerifiedAt(CacheEntry entry, long modifiedNanos) {
+    return entry.verified && entry.modifiedNanos == modifiedNanos;
+  }
+
   /** Removes the entry of a file that has disappeared. */
   synchronized void markLost(CacheEntry entry) {
     if (entry.present) {

@@ -32,6 +32,12 @@ final class CacheEntry {
    */
   long nextQuickCheckNanos = System.nanoTime();
 
+  /**
+   * How many corrupt files the cache had found when this one was last verified for a reflink.
+   * Guarded by this entry's lock.
+   */
+  long knownCorruptions;
+
   long lastUseMillis;
 
   /** False once it was evicted or quarantined. */

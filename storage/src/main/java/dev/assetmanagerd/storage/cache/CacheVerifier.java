@@ -1,7 +1,9 @@
 package dev.assetmanagerd.storage.cache;
 
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import dev.assetmanagerd.storage.file.ByteSink;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.ContentDigests;
@@ -12,6 +14,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.Locale;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
 /**
@@ -27,6 +30,9 @@ final class CacheVerifier {
   private final CacheFiles files;
   private final CacheContents contents;
 
+  /** Counts the verified files that became wrong although nobody had written to them. */
+  private final AtomicLong corruptions = new AtomicLong();
+
   CacheVerifier(CacheFiles files, CacheContents contents) {
     this.files = files;
     this.contents = contents;
@@ -40,6 +46,9 @@ final class CacheVerifier {
    *     quarantined
    */
   Recheck verify(CacheEntry entry, LongConsumer pace) throws IOException {
+    if (files.canClone() && Sha256.isMadeUp(entry.digest.hex())) {
+      dropCachedPages(entry);
+    }
     return verify(entry, entry.sparseDigest, pace);
   }
 
@@ -56,6 +65,9 @@ final class CacheVerifier {
         contents.markVerified(entry, modified, sparseDigest);
         return Recheck.RIGHT;
       }
+      if (contents.wasVerifiedAt(entry, modified)) {
+        corruptions.incrementAndGet(); // also if it was evicted meanwhile, because reflinks remain
+      }
       problem = "is damaged";
     } catch (NoSuchFileException e) {
       contents.markLost(entry);
@@ -67,6 +79,27 @@ final class CacheVerifier {
       problem = "cannot be read (" + e + ")";
     }
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
+  }
+
+  /** See {@link LocalBlobs#checkBeforeReflink}. */
+  void checkBeforeReflink(CacheEntry entry) throws IOException {
+    if (corruptions.get() == 0 || !files.canClone()) {
+      return;
+    }
+    synchronized (entry) {
+      long found = corruptions.get();
+      if (entry.knownCorruptions != found) {
+        dropCachedPages(entry);
+        if (isRight(entry)) {
+          entry.knownCorruptions = found;
+        }
+      }
+    }
+  }
+
+  /** A reflink gets the bytes on the drive, whose damage the page cache would hide. */
+  private void dropCachedPages(CacheEntry entry) {
+    PageCache.drop(files.path(entry.digest));
   }
 
   /** Runs a quick check, unless the file had one recently. See {@link LocalBlobs#quickCheck}. */

@@ -79,6 +79,12 @@ public interface LocalBlobs {
   void quickCheck(Sha256 digest) throws IOException;
 
   /**
+   * Does nothing until this process finds that the drive has corrupted a cached file. Any present
+   * or later file may share the bad block, so from then on this verifies each file once.
+   */
+  void checkBeforeReflink(Sha256 digest) throws IOException;
+
+  /**
    * Whether the blob is recorded as being on this host. Does no I/O, and does not update its time
    * of last use.
    */

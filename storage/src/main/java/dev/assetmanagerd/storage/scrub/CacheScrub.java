@@ -9,7 +9,10 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,10 +64,29 @@ public final class CacheScrub {
    * scrubbing is stopped.
    */
   public void run() {
-    for (Sha256 digest : inOrder()) {
-      check(digest);
+    List<Sha256> digests = inOrder();
+    Set<Sha256> chosen = new HashSet<>(digests);
+    for (Sha256 digest : digests) {
+      if (cache.has(digest)) {
+        check(digest);
+      } else if (Sha256.isMadeUp(digest.hex())) {
+        chooseSubstitute(chosen).ifPresent(this::check);
+      }
     }
     counters.rounds.increment();
+  }
+
+  /**
+   * Each save or return replaces a VM's expanded files with reflinks, which inherit their damage.
+   * Without substitutes, a slow scrub would never read the files of a busy VM.
+   */
+  private Optional<Sha256> chooseSubstitute(Set<Sha256> chosen) {
+    Optional<Sha256> newer =
+        cache.digests().stream()
+            .filter(digest -> Sha256.isMadeUp(digest.hex()) && !chosen.contains(digest))
+            .min(Comparator.comparing(Sha256::hex));
+    newer.ifPresent(chosen::add);
+    return newer;
   }
 
   private List<Sha256> inOrder() {

@@ -3,11 +3,16 @@ package dev.assetmanagerd.storage.cache;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.scrub.CacheScrub;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubRateLimiter;
+import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -15,6 +20,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import org.junit.jupiter.api.AfterEach;
@@ -112,6 +118,58 @@ class CacheScrubTest {
     assertThatExceptionOfType(CancellationException.class)
         .isThrownBy(() -> scrub(digest -> false).run());
     assertThat(counters.rounds.sum()).isZero();
+  }
+
+  @Test
+  void expandedFileThatIsReplacedBeforeItsTurnHasItsSuccessorChecked() throws IOException {
+    fixture.cache.digests().forEach(fixture.cache::evict);
+    List<Sha256> old = List.of(addExpanded("disk", second), addExpanded("memory", second));
+
+    scrub(
+            digest -> {
+              if (old.contains(digest)) {
+                old.forEach(fixture.cache::evict);
+                var unused = addExpanded("successor", second);
+              }
+              return false;
+            })
+        .run();
+
+    assertThat(asked).contains(Sha256.madeUp("successor"));
+  }
+
+  @Test
+  void pageCacheHidesNoDamageThatAReflinkWouldGet(@TempDir Path directory) throws Exception {
+    fixture.close();
+    try (ScratchFileSystem xfs = ScratchFileSystem.xfs(directory);
+        CacheFixture onXfs = new CacheFixture(xfs.directory().resolve("cache"), 3 * SIZE);
+        RandomAccessFile drive = new RandomAccessFile(directory.resolve("image").toFile(), "rw")) {
+      fixture = onXfs;
+      Sha256 name = addExpanded("memory", first);
+      byte[] block = new byte[4096];
+      do {
+        drive.readFully(block);
+      } while (!Arrays.equals(block, 0, block.length, first, 0, block.length));
+      drive.seek(drive.getFilePointer() - block.length);
+      drive.write(~first[0]);
+
+      scrub(digest -> false).run();
+
+      assertThat(asked).containsExactly(name);
+    }
+  }
+
+  /** Adds a file that is intact only if it has the bytes of {@link #first}. */
+  private Sha256 addExpanded(String description, byte[] content) throws IOException {
+    SparseCrc expected = new SparseCrc();
+    expected.write(ByteBuffer.wrap(first));
+    int crc = expected.finish();
+    Sha256 name = Sha256.madeUp(description);
+    try (CacheReservations space = fixture.cache.reservations()) {
+      Path file = Files.write(space.newFile(), content);
+      space.adopt(file, name, ContentDigests.ofCrc(crc), crc, /* secret= */ true).close();
+    }
+    return name;
   }
 
   private CacheScrub scrub(CacheScrub.Refetch refetch) {

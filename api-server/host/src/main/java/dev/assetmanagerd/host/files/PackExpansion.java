@@ -18,6 +18,7 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.file.PageCache;
 import io.grpc.Context;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -213,6 +214,7 @@ final class PackExpansion implements AutoCloseable {
       return Optional.of(patched);
     }
     // This quarantines a damaged source, which another resume would reflink without reading it.
+    source.paths().forEach(PageCache::drop); // the clone was read from the drive
     var unused = source.areIntact();
     return Optional.empty();
   }
@@ -225,11 +227,13 @@ final class PackExpansion implements AutoCloseable {
   private Optional<Expanded> withClone(SetFile earlier, Patch patch) throws IOException {
     Optional<Expanded> patched = Optional.empty();
     try (BlobsInUse held = new BlobsInUse(tables.cache())) {
+      Sha256 name = new Sha256(SetFiles.plainName(earlier));
+      tables.cache().checkBeforeReflink(name);
       LocalBlob plain = stored.cached(earlier).orElse(null);
       if (plain == null) {
         return Optional.empty();
       }
-      held.add(new Sha256(SetFiles.plainName(earlier)), plain);
+      held.add(name, plain);
       Path clone = reservations.newClone(plain.path()).orElse(null);
       if (clone == null) {
         return Optional.empty();

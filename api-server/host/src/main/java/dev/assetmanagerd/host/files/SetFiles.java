@@ -100,11 +100,14 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
    * good one.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
-    if (!staysUnread(file)
-        && file.getSecret()
-        && !file.getChecksum().isEmpty()
-        && files.cache().isPresent()) {
-      files.cache().get().quickCheck(new Sha256(plainName(file)));
+    LocalBlobs cache = files.cache().orElse(null);
+    if (cache == null || !file.getSecret() || file.getChecksum().isEmpty()) {
+      return;
+    }
+    Sha256 name = new Sha256(plainName(file));
+    cache.checkBeforeReflink(name);
+    if (!staysUnread(file)) {
+      cache.quickCheck(name);
     }
   }
 
