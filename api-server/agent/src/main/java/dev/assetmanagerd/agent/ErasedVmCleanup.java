@@ -13,6 +13,7 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.vm.HostVmCalls;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.host.files.SetFiles;
+import dev.assetmanagerd.host.files.VmFilesInUse;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
@@ -40,7 +41,8 @@ record ErasedVmCleanup(
     AcceptedSaveCalls snapshots,
     VmDirectoryRecords directories,
     OfflineCatalog catalog,
-    BlobCache cache) {
+    BlobCache cache,
+    VmFilesInUse prepares) {
   private static final Logger log = LoggerFactory.getLogger(ErasedVmCleanup.class);
 
   /** If this throws, it must be repeated. */
@@ -60,6 +62,7 @@ record ErasedVmCleanup(
             .toList();
     catalog.forgetErased(erasures, blobs.stream().map(Sha256::hex).collect(Collectors.toSet()));
 
+    boolean wasInUse = isInUse(erasures); // a prepare that ends meanwhile leaves files in the cache
     List<Sha256> cached = cache.digests(); // first, so that a file that arrives meanwhile stays
     Set<String> needed = needed(erasures);
     cached.stream()
@@ -68,7 +71,7 @@ record ErasedVmCleanup(
                 !needed.contains(file.hex())
                     && (Sha256.isMadeUp(file.hex()) || cache.isSecret(file)))
         .forEach(cache::evict);
-    if (!cache.erase(blobs)) {
+    if (!cache.erase(blobs) || wasInUse || isInUse(erasures)) {
       throw new IOException(
           "a file of an erased VM cannot be deleted yet, because a call still uses it");
     }
@@ -82,6 +85,10 @@ record ErasedVmCleanup(
                 + erasure.getName());
       }
     }
+  }
+
+  private boolean isInUse(List<Erasure> erasures) {
+    return erasures.stream().map(Erasure::getName).anyMatch(prepares::includes);
   }
 
   private static boolean descends(Publication entry, Erasure erasure) {

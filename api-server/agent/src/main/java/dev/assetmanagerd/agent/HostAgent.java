@@ -107,7 +107,12 @@ public final class HostAgent {
         new HostRevocationsAndErasures(
             settings.directory().resolve("orders"),
             new ErasedVmCleanup(
-                vms.service, vms.snapshots, vms.directories, assets.catalog, assets.cache));
+                vms.service,
+                vms.snapshots,
+                vms.directories,
+                assets.catalog,
+                assets.cache,
+                assets.files.vmFilesInUse()));
     AgentReportBuilder status = new AgentReportBuilder(settings, assets, vms, follower, orders);
     reporter =
         with.closed(

@@ -2,10 +2,12 @@ package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.google.common.primitives.Chars;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,10 +15,13 @@ import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -160,6 +165,52 @@ class ErasureTest extends VmFixture {
     begin(agent, name, name);
     run(agent, name);
     save(agent, name, PAUSED + RELEASE);
+  }
+
+  @Test
+  void hostConfirmsOnlyAfterARunningPrepareHasReleasedItsFiles() throws Exception {
+    TestAgent host = agent("preparing");
+    Semaphore placing = new Semaphore(1);
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PREPARE_AFTER_FETCH) {
+            placing.acquireUninterruptibly();
+            placing.release();
+          }
+        };
+    createAndSave(host.start(), "held", "");
+    soon(
+        () ->
+            assertThat(node.run("asset", "where", "vm:held"))
+                .containsPattern("preparing +present"));
+    placing.acquire();
+    var prepare = new FutureTask<>(() -> prepareVm(host, "held", "again", ""));
+    new Thread(prepare).start();
+    try {
+      soon(() -> assertThat(placing.hasQueuedThreads()).isTrue());
+      ok(
+          node.call(
+              "assetmanagerd.vm.v1.VmService/DeleteVm",
+              "{\"name\": \"held\", \"force\": true, \"erase\": true}"));
+      soon(() -> assertThat(blobsWithSecrets()).isEmpty());
+
+      await()
+          .during(Duration.ofSeconds(1))
+          .atMost(Duration.ofSeconds(45))
+          .until(() -> leftOf("held").contains("preparing"));
+    } finally {
+      placing.release();
+    }
+
+    var unused = prepare.get();
+    soon(() -> assertThat(leftOf("held")).doesNotContain("preparing"));
+    assertThat(filesWithSecrets()).noneMatch(file -> file.startsWith("preparing"));
+  }
+
+  private String leftOf(String name) throws Exception {
+    return ok(node.call(
+            "assetmanagerd.vm.v1.ErasureService/GetErasure", "{\"name\": \"" + name + "\"}"))
+        .toString();
   }
 
   /** Replaces the VM's only save by one without secrets. */

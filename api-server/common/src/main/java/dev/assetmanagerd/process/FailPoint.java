@@ -46,6 +46,8 @@ public enum FailPoint {
   PREPARE_AFTER_READ("prepare.after-read"),
   /** The assets to prepare are leased; no file is in place. */
   PREPARE_AFTER_LEASES("prepare.after-leases"),
+  /** The files to prepare are on this host, and held; none is in place. */
+  PREPARE_AFTER_FETCH("prepare.after-fetch"),
   /** The files are in place; the client does not know it. */
   PREPARE_AFTER_PLACE("prepare.after-place"),
   /** An agent has copied the files of a snapshot; its journal has no entry. */

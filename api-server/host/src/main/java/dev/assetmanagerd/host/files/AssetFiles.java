@@ -58,6 +58,7 @@ public final class AssetFiles {
   private final SignatureCheck signatures;
   private final VerifiedFiles verified = new VerifiedFiles();
   private final LastVersions lastVersions = new LastVersions();
+  private final VmFilesInUse vmFilesInUse = new VmFilesInUse();
 
   /** The checksums of the blobs that calls are waiting for. */
   private final Multiset<String> awaited = ConcurrentHashMultiset.create();
@@ -101,6 +102,10 @@ public final class AssetFiles {
     this.readers = Map.of();
     this.copies = new RemoteAssetSources(Optional.of(cache), Map.of(), digest -> List.of());
     this.remote = remote;
+  }
+
+  public VmFilesInUse vmFilesInUse() {
+    return vmFilesInUse;
   }
 
   public LastVersions lastVersions() {

@@ -155,6 +155,7 @@ final class AssetPlacer {
             call.finishes() ? options.fetchTimeout() : Duration.ZERO,
             leased ? fetchers : Runnable::run,
             cacheSpaceLock)) {
+      failPoints.hit(FailPoint.PREPARE_AFTER_FETCH);
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
@@ -263,10 +264,6 @@ final class AssetPlacer {
     return warnings;
   }
 
-  /**
-   * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
-   * file goes on if the caller gives up, or no call would ever get a large one.
-   */
   private LocalBlob hold(Call call, VmDirectoryLayout layout, Asset asset, Duration timeout)
       throws IOException {
     List<VmDirectoryLayout.Entry> uses =
@@ -276,6 +273,21 @@ final class AssetPlacer {
                     entry.asset().getId().equals(asset.getId())
                         && entry.asset().getChecksum().equals(asset.getChecksum()))
             .toList();
+    var snapshot = uses.get(0).named().snapshot();
+    return snapshot.hasVm()
+        ? files
+            .vmFilesInUse()
+            .hold(snapshot.getVm().getName(), () -> holdFor(call, uses, asset, timeout))
+        : holdFor(call, uses, asset, timeout);
+  }
+
+  /**
+   * A signature says nothing of bytes that nobody has compared with the checksum. Reading a local
+   * file goes on if the caller gives up, or no call would ever get a large one.
+   */
+  private LocalBlob holdFor(
+      Call call, List<VmDirectoryLayout.Entry> uses, Asset asset, Duration timeout)
+      throws IOException {
     Found named = uses.get(0).named();
     SetFile file = uses.get(0).file();
     // The clones of a template share its expanded files. A VM's own disk is needed only once.
