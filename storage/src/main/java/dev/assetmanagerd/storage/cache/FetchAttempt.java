@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.cache;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.storage.cache.PartialBlob.RangeHasher;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.EarlyWriteback;
 import dev.assetmanagerd.storage.file.SparseChannel;
@@ -37,8 +38,8 @@ import org.slf4j.LoggerFactory;
  * One attempt to fetch the missing bytes of a blob from one source. An instance runs only once.
  *
  * <p>Once the source has started to send the first range, several ranges are fetched in parallel.
- * Each is written at its offset in the file, and then hashed while it is still in the page cache.
- * An interrupted range is resumed a few times.
+ * Each is written at its offset in the file, and hashed meanwhile, so that the network and the CPU
+ * do not take turns. An interrupted range is resumed a few times.
  */
 final class FetchAttempt {
   private static final Logger log = LoggerFactory.getLogger(FetchAttempt.class);
@@ -193,6 +194,10 @@ final class FetchAttempt {
    * download.
    */
   private Future<Optional<PartialBlob.Range>> begin(BlobRangeRequest part) throws IOException {
+    RangeHasher hasher =
+        part.length() > options.rangeBytes()
+            ? null
+            : partial.new RangeHasher(part.offset(), part.length());
     try {
       return threads.submit(
           () -> {
@@ -200,15 +205,13 @@ final class FetchAttempt {
               if (part.nextWanted(part.offset()) == part.end()) {
                 passed(part.length());
               } else {
-                fetch(part);
+                fetch(part, hasher);
               }
             } catch (IOException | RuntimeException | Error e) {
               answered.completeExceptionally(e);
               throw e;
             }
-            return part.length() > options.rangeBytes()
-                ? Optional.empty()
-                : Optional.of(partial.hash(part.offset(), part.length()));
+            return hasher == null ? Optional.empty() : Optional.of(hasher.finish());
           });
     } catch (RejectedExecutionException e) {
       throw new IOException("all download threads are waiting for sources that do not answer", e);
@@ -254,8 +257,8 @@ final class FetchAttempt {
     return new IOException("reading failed: " + cause, cause);
   }
 
-  private void fetch(BlobRangeRequest part) throws IOException {
-    RangeSink sink = new RangeSink(part);
+  private void fetch(BlobRangeRequest part, @Nullable RangeHasher hasher) throws IOException {
+    RangeSink sink = new RangeSink(part, hasher);
     for (int attempt = 1; sink.at < part.end(); attempt++) {
       IOException failure = null;
       try (ReadableByteChannel in = source.open(part.from(sink.at))) {
@@ -280,9 +283,11 @@ final class FetchAttempt {
 
   private final class RangeSink implements ByteSink {
     private final BlobRangeRequest part;
+    private final @Nullable RangeHasher hasher;
     private long at;
 
-    RangeSink(BlobRangeRequest part) {
+    RangeSink(BlobRangeRequest part, @Nullable RangeHasher hasher) {
+      this.hasher = hasher;
       this.part = part;
       this.at = part.offset();
     }
@@ -292,6 +297,9 @@ final class FetchAttempt {
       long start = at;
       writeZeros(bytes.remaining());
       writeWanted(bytes, start, part);
+      if (hasher != null) {
+        hasher.written(at);
+      }
     }
 
     @Override
@@ -329,7 +337,8 @@ final class FetchAttempt {
 
   private void hashRest() throws IOException {
     for (long at = partial.position(); at < sizeBytes; at = partial.position()) {
-      partial.append(partial.hash(at, Math.min(options.rangeBytes(), sizeBytes - at)));
+      partial.append(
+          partial.new RangeHasher(at, Math.min(options.rangeBytes(), sizeBytes - at)).finish());
     }
   }
 

@@ -84,13 +84,39 @@ final class PartialBlob {
     arrived = bytes;
   }
 
-  /** Hashes a range that is in the file. Any thread may call this. */
-  Range hash(long start, long length) throws IOException {
-    Range range = new Range(length, new SparseDigest(start), new ByteArrayOutputStream());
-    BlockIndexWriter blocks = new BlockIndexWriter(range.index());
-    readBack(start, length, inOrder == null ? blocks.andThen(range.digest()) : blocks);
-    blocks.finish();
-    return range;
+  /** Hashes one range of the file while it arrives. For one thread, which may be any. */
+  final class RangeHasher {
+    private static final long STEP_BYTES = 1 << 20;
+
+    private final Range range;
+    private final BlockIndexWriter blocks;
+    private final long end;
+    private long hashed;
+
+    RangeHasher(long start, long length) throws IOException {
+      this.range = new Range(length, new SparseDigest(start), new ByteArrayOutputStream());
+      this.blocks = new BlockIndexWriter(range.index());
+      this.end = start + length;
+      this.hashed = start;
+    }
+
+    /** Reports that the range's bytes before this offset will not change again. */
+    void written(long offset) throws CacheDiskException {
+      if (offset - hashed >= STEP_BYTES) {
+        hashUpTo(offset - offset % STEP_BYTES);
+      }
+    }
+
+    Range finish() throws IOException {
+      hashUpTo(end);
+      blocks.finish();
+      return range;
+    }
+
+    private void hashUpTo(long offset) throws CacheDiskException {
+      readBack(hashed, offset - hashed, inOrder == null ? blocks.andThen(range.digest()) : blocks);
+      hashed = offset;
+    }
   }
 
   /** Adds the next range, which must start at {@link #position}, to the digests and the index. */
