@@ -44,6 +44,8 @@ abstract class DrillFixture extends VmFixture {
     }
     newHost();
     image("base");
+    // The node claims its store in the background. Earlier copies would belong to no cluster.
+    soon(() -> assertThat(live(STORE).resolve(".notes/owner")).isDirectoryContaining("glob:**/0*"));
   }
 
   void newHost() throws Exception {
