@@ -51,7 +51,7 @@ record ErasedVmCleanup(
       snapshots.publisher().discardUnfinished(erasure.getName());
       for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
         if (isErased(entry, erasure) && snapshots.uploads().discard(entry)) {
-          log.info("snapshot {} is discarded, because its VM was erased", entry.getSet().getId());
+          log.info("save {} is discarded, because its VM was erased", entry.getSet().getId());
         }
       }
     }

@@ -74,7 +74,7 @@ public final class CatalogStateFile {
               .build());
     } catch (IOException e) {
       log.warn(
-          "this host resumes no stored snapshot without the cluster, until it has used it again: {}",
+          "this host resumes no stored save without the cluster, until it has used it again: {}",
           e.toString());
       return Optional.of(state);
     }

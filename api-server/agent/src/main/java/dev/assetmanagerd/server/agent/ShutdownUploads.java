@@ -32,7 +32,7 @@ record ShutdownUploads(Duration limit, Optional<Path> runtimeDirectory) {
                 .filter(directory -> Files.exists(directory.resolve("restarting")))
                 .isPresent();
         if (!restarts && !limit.isZero() && uploading.getAsBoolean()) {
-          log.info("uploading the pending snapshots for up to {} s", limit.toSeconds());
+          log.info("uploading the pending saves for up to {} s", limit.toSeconds());
           for (Deadline end = Deadlines.after(limit);
               uploading.getAsBoolean() && !end.isExpired(); ) {
             Await.pauseUninterruptibly(POLL);

@@ -78,7 +78,7 @@ public final class JournalFiles {
       Publication entry = entries.get(token);
       Optional<Publication> copy = read(directory.resolve(COPY), token);
       if (entry == null ? isDisposable(directory) : !SaveJournal.isPending(entry)) {
-        log.info("deleting {}, whose snapshot has ended or was never accepted", directory);
+        log.info("deleting {}, whose save has ended or was never accepted", directory);
         PendingSaveFiles.delete(directory);
       } else if (entry == null) {
         copy.ifPresentOrElse(copies::add, () -> unknown.addFiles(directory));
@@ -126,7 +126,7 @@ public final class JournalFiles {
               .build();
       Path directory = directoryOf(entry.getToken());
       log.warn(
-          "the entry of the pending snapshot {} is restored from {}",
+          "the entry of the pending save {} is restored from {}",
           entry.getSet().getId(),
           directory);
       numbers.add(entry.getNumber());
@@ -144,7 +144,7 @@ public final class JournalFiles {
           .filter(entry -> entry.getToken().equals(token));
     } catch (IOException e) {
       if (Files.exists(file)) {
-        log.error("cannot read the entry of a snapshot: {}", e.toString());
+        log.error("cannot read the entry of a save: {}", e.toString());
       }
       return Optional.empty();
     }
@@ -229,7 +229,7 @@ public final class JournalFiles {
       write(file, entry);
     } catch (IOException e) {
       log.warn(
-          "the entry of snapshot {} has only one current copy: {}",
+          "the entry of save {} has only one current copy: {}",
           entry.getSet().getId(),
           e.toString());
     }

@@ -362,7 +362,7 @@ public record PendingSaveFile(
       throw e;
     }
     log.warn(
-        "{} of snapshot {} is damaged, so another copy is used",
+        "{} of save {} is damaged, so another copy is used",
         path(Form.LINK),
         entry.getSet().getId());
     return parent;

@@ -172,7 +172,7 @@ final class LayerMergeOptions {
       throw e;
     } catch (IOException e) {
       log.warn(
-          "{} of snapshot {} is stored without a merge: {}",
+          "{} of save {} is stored without a merge: {}",
           file.name(),
           file.entry().getSet().getId(),
           e.toString());

@@ -107,7 +107,7 @@ final class LayerPacker implements Closeable {
       return first.isPresent() ? first : attempt.run();
     } catch (CacheFullException | NoSuchFileException | StatusRuntimeException e) {
       log.warn(
-          "{} of snapshot {} is packed without its parent: {}",
+          "{} of save {} is packed without its parent: {}",
           file.name(),
           file.entry().getSet().getId(),
           e.getMessage());

@@ -61,7 +61,7 @@ public record SingleBasePacker(PendingSaveFile file) {
       }
     } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
       log.warn(
-          "{} of snapshot {} is packed without its base: {}",
+          "{} of save {} is packed without its base: {}",
           file.name(),
           file.entry().getSet().getId(),
           e.getMessage());

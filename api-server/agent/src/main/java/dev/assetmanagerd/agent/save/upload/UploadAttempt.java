@@ -314,7 +314,7 @@ public final class UploadAttempt implements SavePacker.Target {
       }
     } catch (IOException e) {
       log.warn(
-          "snapshot {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
+          "save {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
     }
     files.reservations.saveIndex();
     assets.offline().save();

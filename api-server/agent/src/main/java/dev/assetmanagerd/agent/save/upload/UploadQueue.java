@@ -246,7 +246,7 @@ public final class UploadQueue implements AutoCloseable {
         && !problem.equals(job.problem)
         && job.state == State.RUNNING
         && !threads.isShutdown()) {
-      log.warn("snapshot {} stays pending: {}", id, problem);
+      log.warn("save {} stays pending: {}", id, problem);
     }
     if (refused && job.obstacle == Obstacle.NONE) {
       refusals.increment();
@@ -417,7 +417,7 @@ public final class UploadQueue implements AutoCloseable {
     var unused = Threads.awaitEnd(threads, STOP_TIMEOUT);
     List<String> ids = journal.pending().stream().map(entry -> entry.getSet().getId()).toList();
     if (!ids.isEmpty()) {
-      log.warn("only this host has these snapshots; the next start uploads them: {}", ids);
+      log.warn("only this host has these saves; the next start uploads them: {}", ids);
     }
   }
 }
