@@ -338,7 +338,7 @@ groups:
           severity: critical
         annotations:
           summary: The blob directory is not responding on {{ $labels.instance }}
-          description: 'File system calls that have exceeded their timeout: {{ $value }}. The node is not ready.'
+          description: 'File system calls that have exceeded their timeout: {{ $value }}. Uploads and downloads may fail.'
           runbook_url: docs/runbooks/BlobStoreHanging.md
 
       # Uses the status that a sweep or scrub has recorded in the registry, because it survives a leader change.
@@ -383,7 +383,7 @@ groups:
           severity: critical
         annotations:
           summary: The store of {{ or $labels.cluster $labels.job }} does not match its registry
-          description: A sweep in the last 25 hours found too many differences between the store and the registry, so it left the store unchanged.
+          description: A sweep in the last 25 hours found unregistered or missing blobs that it could not safely clean up.
           runbook_url: docs/runbooks/SweepRefused.md
 
       - alert: OrphanBlobsGrowing

@@ -49,7 +49,7 @@ tests:
           - exp_labels: {cluster: a, instance: a1, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: The blob directory is not responding on a1
-              description: 'File system calls that have exceeded their timeout: 3. The node is not ready.'
+              description: 'File system calls that have exceeded their timeout: 3. Uploads and downloads may fail.'
               runbook_url: docs/runbooks/BlobStoreHanging.md
 
   - name: BlobMissing  # all nodes of a say the same
@@ -145,7 +145,7 @@ tests:
           - exp_labels: {cluster: a, job: assetmanagerd, severity: critical}
             exp_annotations:
               summary: The store of a does not match its registry
-              description: A sweep in the last 25 hours found too many differences between the store and the registry, so it left the store unchanged.
+              description: A sweep in the last 25 hours found unregistered or missing blobs that it could not safely clean up.
               runbook_url: docs/runbooks/SweepRefused.md
 
   - name: OrphanBlobsGrowing  # two nodes of a have led, b finds a few
