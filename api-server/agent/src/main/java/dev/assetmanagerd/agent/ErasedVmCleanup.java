@@ -47,6 +47,9 @@ record ErasedVmCleanup(
 
   /** If this throws, it must be repeated. */
   void erase(List<Erasure> erasures) throws IOException {
+    // First, because a save that ends meanwhile may be too late to be discarded.
+    boolean wasSaving =
+        erasures.stream().map(Erasure::getName).anyMatch(snapshots.publisher()::isSaving);
     for (Erasure erasure : erasures) {
       snapshots.publisher().discardUnfinished(erasure.getName());
       for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
@@ -71,7 +74,7 @@ record ErasedVmCleanup(
                 !needed.contains(file.hex())
                     && (Sha256.isMadeUp(file.hex()) || cache.isSecret(file)))
         .forEach(cache::evict);
-    if (!cache.erase(blobs) || wasInUse || isInUse(erasures)) {
+    if (!cache.erase(blobs) || wasSaving || wasInUse || isInUse(erasures)) {
       throw new IOException(
           "a file of an erased VM cannot be deleted yet, because a call still uses it");
     }

@@ -207,6 +207,41 @@ class ErasureTest extends VmFixture {
     assertThat(filesWithSecrets()).noneMatch(file -> file.startsWith("preparing"));
   }
 
+  @Test
+  void hostAlsoErasesASaveThatItIsStillCopying() throws Exception {
+    TestAgent host = agent("saving");
+    Semaphore accepting = new Semaphore(0);
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_COPY) {
+            accepting.acquireUninterruptibly();
+          }
+        };
+    createVm(host.start(), "copied", "");
+    begin(host, "copied", "one");
+    run(host, "one");
+    var save = new FutureTask<>(() -> call(host, "Save", "copied", PAUSED));
+    new Thread(save).start();
+    try {
+      soon(() -> assertThat(accepting.hasQueuedThreads()).isTrue());
+      ok(
+          node.call(
+              "assetmanagerd.vm.v1.VmService/DeleteVm",
+              "{\"name\": \"copied\", \"force\": true, \"erase\": true}"));
+
+      await()
+          .during(Duration.ofSeconds(2))
+          .atMost(Duration.ofSeconds(20))
+          .until(() -> leftOf("copied").contains("saving"));
+    } finally {
+      accepting.release();
+    }
+
+    var unused = save.get();
+    soon(() -> assertThat(leftOf("copied")).doesNotContain("saving"));
+    assertThat(filesWithSecrets()).noneMatch(file -> file.startsWith("saving"));
+  }
+
   private String leftOf(String name) throws Exception {
     return ok(node.call(
             "assetmanagerd.vm.v1.ErasureService/GetErasure", "{\"name\": \"" + name + "\"}"))

@@ -52,6 +52,7 @@ import java.time.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Function;
 
@@ -76,6 +77,9 @@ public final class SaveCallHandler {
   private final SaveHeapLimiter memory = new SaveHeapLimiter();
   private final TimedOutSaves unfinished;
   private final Striped<Lock> directoryLocks = Striped.lazyWeakLock(4096);
+
+  /** By the paths of their directories, whose locks they hold. */
+  private final Map<String, SaveInput> running = new ConcurrentHashMap<>();
 
   public SaveCallHandler(
       ClusterAssetResolver assets,
@@ -137,6 +141,11 @@ public final class SaveCallHandler {
     unfinished.discardOf(vm);
   }
 
+  /** Whether a call may be copying a VM's files, which the journal does not list yet. */
+  public boolean isSaving(String vm) {
+    return running.values().stream().anyMatch(input -> input.isOf(vm));
+  }
+
   private Publication run(
       Message call,
       String path,
@@ -154,6 +163,7 @@ public final class SaveCallHandler {
       if (abandoned) {
         UnaryResponses.checkAwaited(); // a call that times out from here on still makes its copy
       }
+      running.put(path, input);
       return accept(directory, input, received);
     } catch (IOException e) {
       // The directory may have been deleted since the first call succeeded.
@@ -167,6 +177,7 @@ public final class SaveCallHandler {
                   ? explained(e)
                   : needingFull(explained(e)));
     } finally {
+      running.remove(path);
       lock.unlock();
       releaseMemory.run();
     }

@@ -37,11 +37,6 @@ final class TimedOutSaves {
               .allMatch(name -> versionOf(input, name).equals(versionOf(retry, name)));
     }
 
-    boolean isOf(String vm) {
-      return input.request().set().getVm().getName().equals(vm)
-          || input.record().getLast().getInfo().getVm().getName().equals(vm);
-    }
-
     private static Optional<Map.Entry<Placed, Long>> versionOf(SaveInput input, String name) {
       return input.inventory().find(name).map(file -> Map.entry(file.stamp(), file.sizeBytes()));
     }
@@ -87,7 +82,7 @@ final class TimedOutSaves {
   }
 
   void discardOf(String vm) {
-    discard(one -> one.copy().isOf(vm));
+    discard(one -> one.copy().input().isOf(vm));
   }
 
   private void discard(Predicate<Kept> unwanted) {

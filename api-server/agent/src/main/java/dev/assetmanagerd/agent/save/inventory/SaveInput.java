@@ -89,6 +89,12 @@ public record SaveInput(
     return inventory.record();
   }
 
+  /** Whether the save is for this VM, or builds on one of its saves. */
+  public boolean isOf(String vm) {
+    return request.set().getVm().getName().equals(vm)
+        || record().getLast().getInfo().getVm().getName().equals(vm);
+  }
+
   public List<SaveFile> with(VmFileRole role) {
     return files.stream().filter(file -> file.role() == role).toList();
   }
