@@ -385,6 +385,22 @@ class SaveShortcutsTest extends VmFixture {
     resume("again");
   }
 
+  @Test
+  void damageFoundInTheCacheDoesNotComeBackFromAPendingSave() throws Exception {
+    boot("xfs", "linked");
+    Sha256 parent = SetFiles.nameOf(assertStored());
+    cutOff(host);
+    try {
+      ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
+      flip(cached(parent), 5);
+      assertThat(host.cache().verify(parent)).isFalse();
+
+      resume("again");
+    } finally {
+      network.heal();
+    }
+  }
+
   private void restore(String checkpoint, byte[] memory) throws Exception {
     ok(call(host, "Release", name, ""));
     assertStored();

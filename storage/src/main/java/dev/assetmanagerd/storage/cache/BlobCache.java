@@ -334,6 +334,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
+  /** Whether this process has found that the drive has corrupted a cached file. */
+  public boolean hasFoundCorruption() {
+    return verifier.hasFoundCorruption();
+  }
+
   @Override
   public void checkBeforeReflink(Sha256 digest) throws IOException {
     Optional<CacheEntry> there = contents.peek(digest);

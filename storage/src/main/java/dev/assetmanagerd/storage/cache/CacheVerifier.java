@@ -81,9 +81,13 @@ final class CacheVerifier {
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
 
+  boolean hasFoundCorruption() {
+    return corruptions.get() > 0;
+  }
+
   /** See {@link LocalBlobs#checkBeforeReflink}. */
   void checkBeforeReflink(CacheEntry entry) throws IOException {
-    if (corruptions.get() == 0 || !files.canClone()) {
+    if (!hasFoundCorruption() || !files.canClone()) {
       return;
     }
     synchronized (entry) {

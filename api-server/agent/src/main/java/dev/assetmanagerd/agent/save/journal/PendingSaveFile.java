@@ -97,7 +97,11 @@ public record PendingSaveFile(
 
   /** Like {@link #hold}, but the caller may move a newly merged file into its VM's directory. */
   public LocalBlob holdForVm() throws IOException {
-    Optional<Path> unread = new PendingFileReflink(this).find();
+    // A pending save's links and reflinks keep the bad blocks of a quarantined file.
+    Optional<Path> unread =
+        journal.durableSets().cache().hasFoundCorruption()
+            ? Optional.empty()
+            : new PendingFileReflink(this).find();
     if (unread.isPresent()) {
       return files.held(unread.get());
     }
