@@ -199,7 +199,7 @@ final class CacheContents {
   }
 
   synchronized boolean wasVerifiedAt(CacheEntry entry, long modifiedNanos) {
-    return entry.verified && entry.modifiedNanos == modifiedNanos;
+    return (entry.verified || entry.suspect) && entry.modifiedNanos == modifiedNanos;
   }
 
   /** Removes the entry of a file that has disappeared. */
@@ -377,6 +377,7 @@ final class CacheContents {
 
   /** Requires the file to be verified again before its next use. */
   synchronized void markSuspect(CacheEntry entry) {
+    entry.suspect |= entry.verified;
     entry.verified = false;
     changed.add(entry);
   }

@@ -21,6 +21,9 @@ final class CacheEntry {
   /** Whether the file was verified as of {@link #modifiedNanos}. */
   boolean verified;
 
+  /** Whether it was verified, and then a fetch read a block that did not match its index. */
+  boolean suspect;
+
   /** The sparse digest that the file was verified against; empty if its SHA-256 was verified. */
   volatile String sparseDigest = "";
 

@@ -177,6 +177,20 @@ class ReusingBlocksTest {
   }
 
   @Test
+  void badBlockOfABaseCountsAsCorruption() throws IOException {
+    Path base = fixture.file(old);
+    FileTime time = Files.getLastModifiedTime(base);
+    byte[] rotten = old.clone();
+    rotten[1 << 20] ^= 1;
+    assertThat(base.toFile().setWritable(true)).isTrue();
+    Files.setLastModifiedTime(Files.write(base, rotten), time);
+
+    fetch(List.of(digest(old)), new Store(next, indexOf(next)));
+
+    await().until(fixture.cache::hasFoundCorruption);
+  }
+
+  @Test
   void peerThatLiesIsLeft() throws IOException {
     fetch(
         List.of(),
