@@ -208,7 +208,7 @@ class ErasureTest extends VmFixture {
   }
 
   @Test
-  void hostAlsoErasesASaveThatItIsStillCopying() throws Exception {
+  void saveThatIsStillBeingCopiedIsErasedToo() throws Exception {
     TestAgent host = agent("saving");
     Semaphore accepting = new Semaphore(0);
     host.failPoints =
@@ -240,6 +240,7 @@ class ErasureTest extends VmFixture {
     var unused = save.get();
     soon(() -> assertThat(leftOf("copied")).doesNotContain("saving"));
     assertThat(filesWithSecrets()).noneMatch(file -> file.startsWith("saving"));
+    soon(() -> assertThat(filesWithSecrets()).isEmpty());
   }
 
   private String leftOf(String name) throws Exception {

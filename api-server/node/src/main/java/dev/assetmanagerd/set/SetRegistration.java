@@ -20,6 +20,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PromiseLease;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
+import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
@@ -211,13 +212,16 @@ final class SetRegistration implements AutoCloseable {
     var unused = check();
     addStored(StoredPacks.newBuilder().addAllChecksums(checksums).build());
     ByteString json = Manifests.write(complete());
-    return node.blobs()
-        .sign(
-            scope,
-            request.getVm().getName(),
-            List.copyOf(uploaded.keySet()),
-            withBytes(json.size(), Manifests.checksum(json)).build(),
-            resuming);
+    SignSnapshotResponse signed =
+        node.blobs()
+            .sign(
+                scope,
+                request.getVm().getName(),
+                List.copyOf(uploaded.keySet()),
+                withBytes(json.size(), Manifests.checksum(json)).build(),
+                resuming);
+    refuseIfErased();
+    return signed;
   }
 
   private Asset.Builder withBytes(long sizeBytes, String checksum) {
@@ -301,13 +305,41 @@ final class SetRegistration implements AutoCloseable {
     if (hasOnlyPacks()) {
       List<String> ids = reservationIds;
       reservationIds = List.of(); // a retry needs new ones
-      return node.blobs().put(scope, request.getVm().getName(), parts, ids);
+      return node.blobs().put(scope, request.getVm().getName(), parts, ids, this::refuseIfErased);
     }
+    refuseIfErased();
     List<RegisterAsset.Builder> put = new ArrayList<>();
     for (SetBlobWriter.Part part : parts) {
       put.add(node.publisher().put(scope, part.asset(), part.signatures(), part.bytes()));
     }
     return put;
+  }
+
+  /**
+   * An erasure deletes only the blobs that were reserved before it. The registry would reject a
+   * later save of that VM too, but its bytes would already be in the store.
+   */
+  private void refuseIfErased() {
+    if (!request.hasVm() || uploaded.isEmpty()) {
+      return;
+    }
+    Optional<String> conflict =
+        node.registry()
+            .readLinearizableAndWait(
+                node.registry().deadlineAfterTransfer(),
+                view ->
+                    view.erasures().lastOf(request.getVm().getName()).isPresent()
+                            && view.asset(plan.wanted().getId()).isEmpty()
+                        ? view.snapshots().conflict(plan.command())
+                        : Optional.empty());
+    if (conflict.isPresent()) {
+      throw ApiErrors.rejected(
+          Rejection.newBuilder()
+              .setRule(Rejection.Rule.RULE_CHANGED)
+              .setField("vm")
+              .setMessage(conflict.get())
+              .build());
+    }
   }
 
   @Override

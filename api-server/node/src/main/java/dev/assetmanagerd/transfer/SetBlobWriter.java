@@ -109,14 +109,20 @@ public final class SetBlobWriter {
    * Returns the commands that register the parts, in their order.
    *
    * @param reservationIds from {@link #sign}, if the caller has any
+   * @param beforeStoring runs once the blobs are reserved, and may throw
    */
   public List<RegisterAsset.Builder> put(
-      CallScope scope, String vm, List<Part> parts, List<String> reservationIds)
+      CallScope scope,
+      String vm,
+      List<Part> parts,
+      List<String> reservationIds,
+      Runnable beforeStoring)
       throws IOException {
     ActiveStore store = settings.store().get();
     List<Asset> assets = parts.stream().map(Part::asset).toList();
     List<BlobReserved> reserved =
         found(store, assets, reservationIds).orElseGet(() -> reserve(scope, vm, store, assets));
+    beforeStoring.run();
     List<Callable<RegisterAsset.Builder>> puts = new ArrayList<>();
     Streams.forEachPair(
         parts.stream(),
