@@ -313,8 +313,7 @@ public final class UploadAttempt implements SavePacker.Target {
         journal.durableSets().stored().files().lastVersions().remember(set, found.snapshot(), file);
       }
     } catch (IOException e) {
-      log.warn(
-          "save {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
+      log.warn("save {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());
     }
     files.reservations.saveIndex();
     assets.offline().save();
