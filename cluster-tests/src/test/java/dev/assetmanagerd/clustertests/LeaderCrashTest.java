@@ -71,7 +71,11 @@ final class LeaderCrashTest {
         clusters.shared(
             3,
             options ->
-                options.withFailPoints().with("GC_ENABLED", "false").with("GC_UPLOAD_GRACE", "5s"));
+                options
+                    .withFailPoints()
+                    .with("GC_ENABLED", "false")
+                    .with("GC_UPLOAD_GRACE", "5s")
+                    .with("UPLOAD_PART_SIZE", Integer.toString(ResumedUpload.PART_BYTES)));
     scene = new CrashScene(cluster);
   }
 
@@ -245,6 +249,17 @@ final class LeaderCrashTest {
               return StoreAudit.check(cluster.blobDirectory(), scene.client().listAll()).isEmpty();
             });
     scene.assertSettled();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"UPLOAD_AFTER_PART_PUT", "UPLOAD_AFTER_PART_APPEND"})
+  void nodeThatDiesWhileStoringAPartLosesOnlyThatPart(FailPoint point) throws Exception {
+    new ResumedUpload(cluster).assertOnlyOnePartIsLostAt(point);
+  }
+
+  @Test
+  void partsLeftByADeadNodeAreSwept() throws Exception {
+    new ResumedUpload(cluster).assertLeftoverPartsAreSwept();
   }
 
   @Test

@@ -40,47 +40,28 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * When a node dies during an upload, the upload continues at another node. At most one part is
  * lost.
  */
-@Tag("slow")
-@Tag("failures")
-@Timeout(120)
-final class ResumedUploadTest {
+final class ResumedUpload {
+  /** The cluster must have this UPLOAD_PART_SIZE. */
+  static final int PART_BYTES = 256 << 10;
+
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);
-  private static final int PART_BYTES = 256 << 10;
   private static final int SIZE_BYTES = 5 * PART_BYTES + 77;
 
-  @RegisterExtension static final Clusters clusters = new Clusters();
+  private final TestCluster cluster;
+  private final CrashScene scene;
+  private final RandomContent content;
+  private final byte[] bytes;
+  private final Node first;
+  private final Node second;
+  private final Node third;
 
-  private TestCluster cluster;
-  private CrashScene scene;
-  private RandomContent content;
-  private byte[] bytes;
-  private Node first;
-  private Node second;
-  private Node third;
-
-  @BeforeEach
-  void shareOneCluster() throws IOException {
-    cluster =
-        clusters.shared(
-            3,
-            options ->
-                options
-                    .withFailPoints()
-                    .with("UPLOAD_PART_SIZE", Integer.toString(PART_BYTES))
-                    .with("GC_ENABLED", "false"));
+  ResumedUpload(TestCluster cluster) throws IOException {
+    this.cluster = cluster;
     scene = new CrashScene(cluster);
     content = new RandomContent(CrashScene.newContent().seed(), SIZE_BYTES);
     try (InputStream all = content.open()) {
@@ -92,14 +73,7 @@ final class ResumedUploadTest {
     third = others.get(1);
   }
 
-  @AfterEach
-  void heal() {
-    scene.heal();
-  }
-
-  @ParameterizedTest
-  @EnumSource(names = {"UPLOAD_AFTER_PART_PUT", "UPLOAD_AFTER_PART_APPEND"})
-  void nodeThatDiesWhileStoringAPartLosesOnlyThatPart(FailPoint point) throws Exception {
+  void assertOnlyOnePartIsLostAt(FailPoint point) throws Exception {
     Upload upload = open();
     cluster.failAt(first, point, FailAction.HALT);
     StreamObserver<WriteUploadRequest> stream = begin(first, upload.getId(), 0, ignored());
@@ -114,8 +88,7 @@ final class ResumedUploadTest {
     finish(found);
   }
 
-  @Test
-  void partsLeftByADeadNodeAreSwept() throws Exception {
+  void assertLeftoverPartsAreSwept() throws Exception {
     Upload upload = open();
     write(first, upload.getId(), 0);
     cluster.failAt(first, FailPoint.UPLOAD_BEFORE_PARTS_DELETED, FailAction.HALT);
