@@ -47,7 +47,7 @@ final class ReplicaCheckTest {
       cluster.stop(victim);
       tamper(victim, assets.get(LOOPS));
       cluster.start(victim);
-      cluster.awaitReady();
+      loops.throttleDuring(cluster::awaitReady);
       CheckClusterResponse found = check(cluster.leader());
 
       assertThat(found.getVerdict()).as("%s", found).isEqualTo(Verdict.VERDICT_DEVIATING);
