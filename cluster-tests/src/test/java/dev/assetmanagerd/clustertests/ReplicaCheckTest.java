@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
@@ -11,6 +12,7 @@ import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -35,7 +37,7 @@ final class ReplicaCheckTest {
 
   @Test
   void changedReplicaIsFoundUnderLoadAndRebuiltFromTheOthers() throws Exception {
-    TestCluster cluster = clusters.start(3);
+    TestCluster cluster = clusters.running();
     List<String> assets = SampleAssets.create(cluster.leader(), "tampered", LOOPS + 1);
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -45,6 +47,7 @@ final class ReplicaCheckTest {
           .isEqualTo(Verdict.VERDICT_EQUAL);
 
       cluster.stop(victim);
+      forgetEarlierRebuilds(victim);
       tamper(victim, assets.get(LOOPS));
       cluster.start(victim);
       loops.throttleDuring(cluster::awaitReady);
@@ -92,6 +95,15 @@ final class ReplicaCheckTest {
                     .withDeadlineAfter(40, TimeUnit.SECONDS)
                     .checkCluster(CheckClusterRequest.getDefaultInstance()),
             response -> true);
+  }
+
+  /** A node rebuilds itself at most once a day, and another test may have rebuilt this one. */
+  private static void forgetEarlierRebuilds(Node stopped) throws IOException {
+    for (Path entry : MoreFiles.listFiles(stopped.dataDirectory())) {
+      if (entry.getFileName().toString().startsWith("set-aside-")) {
+        new NodeFiles(stopped).delete(entry);
+      }
+    }
   }
 
   /** Makes a change that no check of pages and references can notice. */
