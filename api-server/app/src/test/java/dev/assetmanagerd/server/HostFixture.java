@@ -210,9 +210,10 @@ abstract class HostFixture {
     return JsonParser.parseString(answer.body()).getAsJsonObject();
   }
 
+  /** Polls less often as time passes, because a command or a page of metrics costs much CPU. */
   static void soon(ThrowingRunnable assertion) {
     await()
-        .pollInterval(Duration.ofMillis(25))
+        .pollInterval((count, last) -> Duration.ofMillis(Math.min(300, 20L * count)))
         .atMost(Duration.ofSeconds(45))
         .untilAsserted(assertion);
   }
