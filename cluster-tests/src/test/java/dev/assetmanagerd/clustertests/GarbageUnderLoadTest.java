@@ -6,15 +6,18 @@ import static org.awaitility.Awaitility.await;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.GarbageCollectRequest;
+import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.LeaseBook;
+import dev.assetmanagerd.clustertests.client.LeaseLists;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Storm;
 import dev.assetmanagerd.clustertests.observe.BlobObserver;
 import dev.assetmanagerd.clustertests.observe.Findings;
 import dev.assetmanagerd.clustertests.observe.RegistryObserver;
 import dev.assetmanagerd.clustertests.observe.StoreAudit;
+import dev.assetmanagerd.lease.v1.Lease;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -86,6 +89,7 @@ final class GarbageUnderLoadTest {
       assertThat(broken).as("broken promises, seed %s", seed).isEmpty();
     }
     assertThat(book.held()).as("leases that could not be given back").isEmpty();
+    releaseLeasesOfUnansweredCalls(client, book);
     assertNothingIsLeft(cluster, client);
     cluster.assertReplicasEqual();
   }
@@ -112,6 +116,22 @@ final class GarbageUnderLoadTest {
     collected += client.call(stub -> stub.garbageCollect(COLLECT)).getDeletedAssetsCount();
     collections++;
     return true;
+  }
+
+  /** On a busy machine, a call can time out and still leave a lease. No other lease may be left. */
+  private static void releaseLeasesOfUnansweredCalls(AssetClient client, LeaseBook book)
+      throws CallFailedException {
+    for (Lease lease : LeaseLists.leases(client)) {
+      if (book.look().bounds(lease.getAssetId()).most() > 0) {
+        var request = ReleaseAssetRequest.newBuilder().setLeaseId(lease.getId()).build();
+        try {
+          client.call(stub -> stub.releaseAsset(request));
+          book.refused(lease.getAssetId());
+        } catch (CallFailedException e) {
+          assertThat(e.code()).as("a node has released its own lease").isEqualTo("not_found");
+        }
+      }
+    }
   }
 
   /** All leases have been released, so everything must be collected. */
