@@ -35,26 +35,25 @@ if [ ! -d "$tests/dev/assetmanagerd/conformance" ] || [ ${#jars[@]} -eq 0 ]; the
   jars=("$root"/api-server/target/assetmanagerd-api-server-*.jar)
 fi
 
-# The suite starts a server for each of its configurations and waits ten seconds for it. With the tests'
-# class archive and without the optimising compiler, the server starts in time even on a busy machine.
-arguments=$("$java" -cp "$tests:$root/cluster-tests/target/classes:${jars[0]}:$root/api-server/target/lib/*" \
-  dev.assetmanagerd.clustertests.ProductProgram)
-mapfile -t classes <<<"$arguments"
+# The suite starts a program for each of its configurations, and waits only ten seconds for it. So one JVM runs all the
+# servers, and that program relays the suite's messages.
+exec 3< <(exec "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xmx1g --enable-native-access=ALL-UNNAMED \
+  "@$root/storage/s3-server/src/main/resources/test-jvm.options" \
+  -cp "$tests:$root/cluster-tests/target/classes:${jars[0]}:$root/api-server/target/lib/*" dev.assetmanagerd.conformance.ConformanceServer)
+servers=$!
+out=$(mktemp -d)
+trap 'rm -rf "$out"; kill $servers' EXIT
+read -r -u 3 port
 
-# The JVM must not write to standard output, which the suite reads.
 run_suite() {
   "$bin/connectconformance" --mode server --conf "$here/config.yaml" \
     --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-16}" "$@" -- \
-    "$java" "-Dlogback.configurationFile=$here/logback.xml" -Xlog:disable -Xlog:all=off -Xmx256m \
-    "@$root/storage/s3-server/src/main/resources/test-jvm.options" -XX:TieredStopAtLevel=1 \
-    "${classes[@]}" dev.assetmanagerd.conformance.ConformanceServer
+    bash -ec "exec 3<>/dev/tcp/127.0.0.1/$port; cat >&3; exec cat <&3"
 }
 
 # The suite's client has a race: it stops reading just when the server reports that the deadline has
 # passed. Once in some thousand cases it gets half an answer, each time in another case. So failed
 # cases are repeated, and count only if one of five repetitions fails, too.
-out=$(mktemp -d)
-trap 'rm -rf "$out"' EXIT
 if run_suite "$@" | tee "$out/log"; then
   exit 0
 fi

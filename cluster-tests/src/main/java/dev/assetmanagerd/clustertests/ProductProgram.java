@@ -113,11 +113,6 @@ public final class ProductProgram {
     return arguments;
   }
 
-  /** Prints {@link #helperJvmArguments} for scripts, one a line. */
-  public static void main(String[] none) {
-    helperJvmArguments().forEach(System.out::println);
-  }
-
   /** Returns the command line that runs the program with these arguments. */
   public static List<String> command(List<String> arguments) {
     return command(ClassArchive.jvmArguments(List.of()), arguments);

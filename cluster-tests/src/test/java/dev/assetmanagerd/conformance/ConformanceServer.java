@@ -18,38 +18,54 @@ import io.netty.handler.ssl.ClientAuth;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.util.concurrent.CountDownLatch;
 
 /**
- * Starts the server that the conformance suite requests. The suite sends one length-prefixed
- * message on standard input with the configuration, and reads one with the address from standard
- * output. The server runs until the suite ends the process.
+ * Runs the servers that the conformance suite requests, one for each connection to a control port.
+ * The suite sends one length-prefixed message with the configuration, and reads one with the
+ * address. A server runs until its connection is closed.
  */
 public final class ConformanceServer {
   private static final int DEFAULT_MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
   private ConformanceServer() {}
 
-  /**
-   * Serves until the process is killed.
-   *
-   * @throws Exception if the request is unreadable or the server cannot start
-   */
+  /** Prints the control port, and serves until the process is killed. */
   public static void main(String[] args) throws Exception {
-    PrintStream answers = System.out;
-    System.setOut(System.err); // standard output is only for the answer to the suite
-    DataInputStream in = new DataInputStream(System.in);
-    byte[] bytes = new byte[in.readInt()];
-    in.readFully(bytes);
-    ServerCompatRequest request = ServerCompatRequest.parseFrom(bytes);
-    Server server = server(request);
-    server.start().join();
-    answer(answers, request, server.activeLocalPort());
-    new CountDownLatch(1).await();
+    PrintStream out = System.out;
+    System.setOut(System.err);
+    // The first start loads the classes, which can take longer than the suite waits.
+    try (Server first = server(ServerCompatRequest.getDefaultInstance())) {
+      first.start().join();
+    }
+    try (ServerSocket control = new ServerSocket(0, 0, InetAddress.getLoopbackAddress())) {
+      out.println(control.getLocalPort());
+      while (true) {
+        Socket suite = control.accept();
+        new Thread(() -> serve(suite)).start();
+      }
+    }
+  }
+
+  private static void serve(Socket suite) {
+    try (suite) {
+      DataInputStream in = new DataInputStream(suite.getInputStream());
+      ServerCompatRequest request = ServerCompatRequest.parseFrom(in.readNBytes(in.readInt()));
+      try (Server server = server(request)) {
+        server.start().join();
+        answer(suite.getOutputStream(), request, server.activeLocalPort());
+        in.transferTo(OutputStream.nullOutputStream());
+      }
+    } catch (IOException | GeneralSecurityException e) {
+      throw new IllegalStateException("cannot run a server for the suite", e);
+    }
   }
 
   private static Server server(ServerCompatRequest request)
@@ -93,7 +109,7 @@ public final class ConformanceServer {
     server.tlsProvider(keys.build(), config.build());
   }
 
-  private static void answer(PrintStream out, ServerCompatRequest request, int port)
+  private static void answer(OutputStream out, ServerCompatRequest request, int port)
       throws IOException {
     ServerCompatResponse.Builder where =
         ServerCompatResponse.newBuilder().setHost("127.0.0.1").setPort(port);
