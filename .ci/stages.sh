@@ -28,6 +28,22 @@ measure_coverage_of() { # STAGE
   touch "$work/measured-$1"
 }
 
+stage_tools() {
+  check_machine
+  mkdir -p "$tools/bin"
+  install_packages & # uses only one core
+  ! is_chosen slow || use_packaged_release $last_release
+  wait $!
+}
+
+# Uses the time in which earlier stages wait. If this fails, the stage that needs the tool tries again and reports it.
+fetch_tools_early() {
+  renice -n 19 -p $BASHPID
+  ! is_chosen slow || use_tools_of_slow_tests
+  ! is_chosen operations || use_s3 "${other_s3_servers[@]}"
+  ! is_chosen rollout || use_test_hosts
+}
+
 stage_quick() {
   # The launcher loads every jar there, so a build must remove the libraries of an earlier one.
   local stale=api-server/target/lib/gson-0.1.jar
@@ -93,12 +109,8 @@ stage_slow() {
   use_packaged_release $last_release
   measure_coverage_of slow
   use_tools_of_slow_tests
-  if is_chosen operations; then
-    (renice -n 19 -p $BASHPID >/dev/null; use_s3 "${other_s3_servers[@]}") & # compiles while the tests wait
-  fi
   ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
   rm -rf "$work/s3mock" # stops the server that the JVMs have shared
-  wait
   touch "$work/built"
 }
 
@@ -193,6 +205,7 @@ containers() {
 playbooks() {
   build
   use_packaged_release $last_release
+  use_test_hosts
   deploy/ansible/tests/run {"$ASSETMANAGERD_TEST_OLD_TREE",.}/deploy/package/target/assetmanagerd_*_all.deb
 }
 

@@ -3,33 +3,39 @@
 
 tools=${CI_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests}
 export PATH=$tools/bin:$PATH DEBIAN_FRONTEND=noninteractive
+# Go's compiler and the Go programs of tests then spend less time collecting garbage.
+export GOGC=400
 
 apt_install() { apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@" >/dev/null; }
 
-# Loop-mounted XFS stands for full and frozen disks and for reflinks. libfaketime gives each node its own wall clock,
-# network namespaces with nftables give it a host, and strace makes its disk fail.
-stage_tools() {
+check_machine() {
   local tool
   [[ $UID == 0 ]] || { echo "CI needs root; mvn verify does not"; exit 1; }
   for tool in apt-get mvn go node npm npx micromamba; do
     command -v $tool >/dev/null || { echo "CI needs $tool on the PATH"; exit 1; }
   done
-  mkdir -p "$tools/bin"
+}
+
+# Loop-mounted XFS stands for full and frozen disks and for reflinks. libfaketime gives each node its own wall clock,
+# network namespaces with nftables give it a host, and strace makes its disk fail.
+install_packages() {
   apt-get update -qq
   apt_install e2fsprogs fdisk xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
-    prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
+    prometheus chromium{,-driver,-headless-shell} ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
     qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
     protobuf-compiler libprotobuf-dev systemd-container openssh-client lintian
 }
 
 # Runs a command that fills $tools/NAME, unless it has succeeded before.
-once() { # NAME COMMAND...
+once() ( # NAME COMMAND...
+  exec 8>"$tools/$1.lock"
+  flock 8
   [[ ! -e $tools/$1/.done ]] || return 0
   rm -rf "${tools:?}/$1"
   mkdir -p "$tools/$1"
   "${@:2}"
   touch "$tools/$1/.done"
-}
+)
 
 use_s3() { # SERVER...
   local name="s3 $*"
@@ -51,6 +57,12 @@ use_guests() {
 use_postgres() {
   once postgres cluster-tests/pull/fetch-postgres "$tools/postgres"
   export ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar
+}
+
+# The Debian of the playbooks' hosts.
+use_test_hosts() {
+  export WORK=${WORK:-/var/tmp/assetmanagerd-ansible-test}
+  flock "$tools/hosts.lock" deploy/ansible/tests/hosts image
 }
 
 fetch_jacoco() {
@@ -76,7 +88,7 @@ build_packaged_release() { # COMMIT DIRECTORY
   # The version of a package comes from git.
   git clone -q . "$2"
   git -C "$2" checkout -q "$1"
-  (cd "$2" && mvn -B -ntp -q package -Pfull -Dmaven.test.skip=true -pl deploy/package -am)
+  (cd "$2" && MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn -B -ntp -q package -Pfull -Dmaven.test.skip=true -pl deploy/package -am)
 }
 
 # One build serves the upgrade tests of the program and of its Debian package.

@@ -133,6 +133,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <forkCount>2</forkCount> <!-- each test runs three nodes -->
+          <runOrder>reversealphabetical</runOrder> <!-- no long test is left to run alone at the end -->
           <systemPropertyVariables>
             <logback.configurationFile>clustertests-logback.xml</logback.configurationFile>
           </systemPropertyVariables>
