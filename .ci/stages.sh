@@ -31,6 +31,7 @@ measure_coverage_of() { # STAGE
 stage_tools() {
   check_machine
   mkdir -p "$tools/bin"
+  trap wait EXIT
   install_packages & # uses only one core
   ! is_chosen slow || use_packaged_release $last_release
   wait $!

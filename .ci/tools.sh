@@ -29,7 +29,7 @@ install_packages() {
 # Runs a command that fills $tools/NAME, unless it has succeeded before.
 once() ( # NAME COMMAND...
   exec 8>"$tools/$1.lock"
-  flock 8
+  flock -n 8 || { echo "waiting for the installation of $1"; flock 8; }
   [[ ! -e $tools/$1/.done ]] || return 0
   rm -rf "${tools:?}/$1"
   mkdir -p "$tools/$1"
