@@ -7,6 +7,7 @@ import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.util.JsonFormat;
+import dev.assetmanagerd.server.LiveStore;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
@@ -399,6 +400,69 @@ class SaveShortcutsTest extends VmFixture {
     } finally {
       network.heal();
     }
+  }
+
+  @Test
+  void uploadDoesNotPutKnownDamageBackIntoTheCache() throws Exception {
+    boot("xfs", "uploaded");
+    Sha256 parent = SetFiles.nameOf(assertStored());
+    cutOff(host);
+    ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
+    flip(cached(parent), 5);
+    assertThat(host.cache().verify(parent)).isFalse();
+    network.heal();
+    assertStored();
+
+    host.start(); // forgets the damage
+
+    resume("again");
+  }
+
+  /** Returns the cached memory of the VM's durable save, which is intact. */
+  @CanIgnoreReturnValue
+  private Path bootAndFindDamageElsewhere(String vm) throws Exception {
+    boot("xfs", vm);
+    Path memory = cached(SetFiles.nameOf(assertStored()));
+    Sha256 other = new Sha256(TestWeb.sha256(upload(vm + ".other", 100)));
+    prepare(host, vm + ".other");
+    flip(cached(other), 5);
+    assertThat(host.cache().verify(other)).isFalse();
+    return memory;
+  }
+
+  @Test
+  void pendingSavesStaySmallAfterDamageElsewhere() throws Exception {
+    bootAndFindDamageElsewhere("unharmed");
+    cutOff(host);
+
+    for (int round = 0; round < 2; round++) {
+      ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
+      resume("round" + round);
+    }
+
+    String memory = TestWeb.sha256("memory".getBytes(US_ASCII));
+    assertThat(LiveStore.entries(host.directory.resolve("cache/pending")))
+        .anyMatch(file -> file.endsWith(memory + ".diff"))
+        .noneMatch(file -> file.endsWith(memory + ".plain"));
+  }
+
+  @Test
+  void pageCacheDoesNotHideDamageOfAPendingSaveOnceTheDriveIsSuspect() throws Exception {
+    Path parent = bootAndFindDamageElsewhere("hidden");
+    cutOff(host);
+    ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
+    resume("before");
+    ok(call(host, "Release", name, ""));
+    String overwriteFirstSector =
+        """
+        sync -f "$0"
+        sector=$(xfs_bmap "$0" | awk 'NR > 1 && $3 != "hole" { print $3 + 0; exit }')
+        dd if=/dev/urandom of="$1" seek="$sector" count=1 conv=notrunc
+        """;
+    Path drive = xfs.directory().resolveSibling("image");
+    assertThat(exec("sh", "-ec", overwriteFirstSector, parent.toString(), drive.toString())).isZero();
+
+    resume("after");
   }
 
   private void restore(String checkpoint, byte[] memory) throws Exception {

@@ -14,6 +14,7 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SingleUseVmFile;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import io.grpc.StatusRuntimeException;
@@ -95,15 +96,24 @@ public record PendingSaveFile(
     return files.held(path(Form.PLAIN).toRealPath());
   }
 
+  /** A pending save's links and reflinks keep the bad blocks of a quarantined file. */
+  public boolean mayShareCorruptBlocks() {
+    return journal.durableSets().cache().hasFoundCorruption();
+  }
+
   /** Like {@link #hold}, but the caller may move a newly merged file into its VM's directory. */
   public LocalBlob holdForVm() throws IOException {
-    // A pending save's links and reflinks keep the bad blocks of a quarantined file.
-    Optional<Path> unread =
-        journal.durableSets().cache().hasFoundCorruption()
-            ? Optional.empty()
-            : new PendingFileReflink(this).find();
-    if (unread.isPresent()) {
-      return files.held(unread.get());
+    Path reflink = new PendingFileReflink(this).find().orElse(null);
+    boolean suspect = mayShareCorruptBlocks();
+    if (suspect && files.reservations.canClone()) {
+      // The VM gets the bytes on the drive, whose damage the page cache would hide.
+      List.of(Form.LINK, Form.PLAIN, Form.CLONE).forEach(form -> PageCache.drop(path(form)));
+    }
+    if (reflink != null) {
+      if (!suspect || PendingSaveFiles.holds(() -> hasBytes(LayeredFile.of(reflink)))) {
+        return files.held(reflink);
+      }
+      files.trusted.clear();
     }
     if (!isDiff() || Files.exists(path(Form.PLAIN))) {
       return hold();
