@@ -7,7 +7,9 @@ import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.util.JsonFormat;
-import dev.assetmanagerd.server.LiveStore;
+import java.nio.channels.FileChannel;
+import java.lang.ref.Reference;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
@@ -453,6 +455,13 @@ class SaveShortcutsTest extends VmFixture {
     ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
     resume("before");
     ok(call(host, "Release", name, ""));
+    damageOnDrive(parent);
+
+    resume("after");
+  }
+
+  /** Damages all files that share this file's first block, but not their pages in memory. */
+  private void damageOnDrive(Path file) throws Exception {
     String overwriteFirstSector =
         """
         sync -f "$0"
@@ -460,9 +469,112 @@ class SaveShortcutsTest extends VmFixture {
         dd if=/dev/urandom of="$1" seek="$sector" count=1 conv=notrunc
         """;
     Path drive = xfs.directory().resolveSibling("image");
-    assertThat(exec("sh", "-ec", overwriteFirstSector, parent.toString(), drive.toString())).isZero();
+    assertThat(exec("sh", "-ec", overwriteFirstSector, file.toString(), drive.toString())).isZero();
+  }
 
-    resume("after");
+  /** The agent finds the damage in the image, while the page cache hides it in the VM's disk. */
+  private void findDamageBeneathDisk(Sha256 image) throws Exception {
+    assertThat(Files.readAllBytes(home.resolve("disk"))).isEqualTo(guest.disk);
+    damageOnDrive(home.resolve("disk"));
+    PageCache.drop(cached(image));
+    assertThat(host.cache().verify(image)).isFalse();
+  }
+
+  @Test
+  void reusedDiskIsVerifiedOnTheDrive() throws Exception {
+    bootAndFindDamageElsewhere("reused");
+    Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
+    guest.writeDisk(home.resolve("disk"), 550 * PAGE, bytes(1, PAGE));
+    save(host, name, guest.pause(home, true) + RELEASE);
+    findDamageBeneathDisk(image);
+
+    resume("first");
+  }
+
+  @Test
+  void damagedKernelOfAPendingSaveIsFetchedAgain() throws Exception {
+    name = "inherits";
+    host = agentOn("xfs", name);
+    Semaphore uploads = new Semaphore(0);
+    host.failPoints = point -> {
+      if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+        uploads.acquireUninterruptibly();
+        uploads.release();
+      }
+    };
+    host.start();
+    try {
+      createVm(host, name, "");
+      begin(host, name, "one");
+      pause(host, "one", "moment");
+      ok(call(host, "Save", name, PAUSED + RELEASE));
+      Sha256 kernel = new Sha256(TestWeb.sha256("kernel of inherits".getBytes(US_ASCII)));
+      flip(cached(kernel), 5);
+      assertThat(host.cache().verify(kernel)).isFalse();
+
+      begin(host, name, "two");
+
+      assertThat(vm(host, "two/vmlinux")).hasContent("kernel of inherits");
+    } finally {
+      uploads.release();
+    }
+  }
+
+  @Test
+  void damageFoundInAPendingSaveDoesNotComeBackFromItsParent() throws Exception {
+    boot("xfs", "fallback");
+    byte[] disk = guest.disk.clone();
+    byte[] memory = guest.memory.clone();
+    guest.writeDisk(home.resolve("disk"), 350 * PAGE, bytes(1, 200 * PAGE)); // too much for a diff
+    cutOff(host);
+    var saved = ok(call(host, "Save", name, guest.pause(home, true)));
+    damageOnDrive(home.resolve("disk"));
+    LiveStore.entries(host.directory.resolve("cache/pending")).forEach(PageCache::drop);
+    network.heal();
+    soon(() -> assertThat(call(host, "Await", name, "").body()).contains("data_loss"));
+    ok(sets(host.api, "DiscardSnapshot", "{'id': " + saved.get("saveId") + "}"));
+    ok(call(host, "Release", name, ", 'force': true"));
+    guest.disk = disk;
+    System.arraycopy(memory, 0, guest.memory, 0, memory.length);
+
+    resume("again");
+  }
+
+  @Test
+  void saveDoesNotCloneBlocksOfASuspectDrive() throws Exception {
+    boot("xfs", "cloned");
+    Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
+    guest.writeDisk(home.resolve("disk"), 350 * PAGE, bytes(1, 200 * PAGE));
+    // The mapping keeps the intact page in memory, even if the machine drops its caches.
+    try (FileChannel disk = FileChannel.open(home.resolve("disk"))) {
+      var intact = disk.map(FileChannel.MapMode.READ_ONLY, 0, disk.size()).load();
+      findDamageBeneathDisk(image);
+
+      save(host, name, guest.pause(home, true) + RELEASE);
+      Reference.reachabilityFence(intact);
+    }
+
+    assertStored();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"set", "disk"})
+  void damageFoundInASaveDoesNotComeBackFromItsImage(String asset) throws Exception {
+    boot("xfs", "image-" + asset);
+    damageOnDrive(home.resolve("disk"));
+    for (Sha256 file : host.cache().digests()) {
+      if (Sha256.isMadeUp(file.hex())) {
+        var unused = host.cache().verify(file);
+      }
+    }
+    assertThat(host.cache().hasFoundCorruption()).isTrue();
+
+    PageCache.drop(cached(new Sha256(TestWeb.sha256(guest.disk))));
+    Path other = vm(host, "other");
+    host.api.run("asset", "prepare", name + "." + asset, "--target=" + other);
+
+    assertThat(TestNode.filesOfSize(other, guest.disk.length))
+        .allSatisfy(file -> assertThat(Arrays.mismatch(Files.readAllBytes(file), guest.disk)).isEqualTo(-1));
   }
 
   private void restore(String checkpoint, byte[] memory) throws Exception {

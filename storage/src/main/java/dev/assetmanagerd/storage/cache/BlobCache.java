@@ -334,6 +334,11 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
+  /** Reports damage in a file that may share its blocks with cached files. */
+  public void reportCorruption() {
+    verifier.reportCorruption();
+  }
+
   /** Whether this process has found that the drive has corrupted a cached file. */
   public boolean hasFoundCorruption() {
     return verifier.hasFoundCorruption();

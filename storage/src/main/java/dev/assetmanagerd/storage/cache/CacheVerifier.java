@@ -81,6 +81,10 @@ final class CacheVerifier {
     return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
 
+  void reportCorruption() {
+    corruptions.incrementAndGet();
+  }
+
   boolean hasFoundCorruption() {
     return corruptions.get() > 0;
   }

@@ -101,12 +101,12 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
    */
   public void checkBeforeResume(SetFile file) throws IOException {
     LocalBlobs cache = files.cache().orElse(null);
-    if (cache == null || !file.getSecret() || file.getChecksum().isEmpty()) {
+    if (cache == null || file.getChecksum().isEmpty()) {
       return;
     }
     Sha256 name = new Sha256(plainName(file));
     cache.checkBeforeReflink(name);
-    if (!staysUnread(file)) {
+    if (file.getSecret() && !staysUnread(file)) {
       cache.quickCheck(name);
     }
   }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
@@ -312,6 +313,9 @@ final class AssetPlacer {
       LocalBlob plain = stored.hold(file, checksum -> named.member(file, checksum), timeout, once);
       files.lastVersions().remember(named.asset(), named.snapshot(), file);
       return plain;
+    }
+    if (files.isCached(asset) && Sha256.isDigest(asset.getChecksum())) {
+      files.cache().orElseThrow().checkBeforeReflink(new Sha256(asset.getChecksum()));
     }
     boolean signed =
         uses.stream().anyMatch(entry -> signatures.policy().covers(entry.named().asset(), asset));

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.PageHashTableCache;
@@ -51,7 +52,7 @@ record DiskReuse(AssetFiles files, FilePlacer placement) {
       Files.delete(link);
       if (disk.sizeBytes() == file.getSizeBytes()
           && disk.linkIfUnused(link, directory.owner())
-          && hasSavedBytes(LayeredFile.of(link), set, file, new PageHashTableCache(cache), timeout)
+          && hasSavedBytes(link, set, file, new PageHashTableCache(cache), timeout)
           && disk.isUnused()
           && Files.getLastModifiedTime(link).to(TimeUnit.NANOSECONDS) == disk.modifiedNanos()) {
         LocalBlob kept = new SingleUseVmFile(link, unmoved -> {});
@@ -69,8 +70,12 @@ record DiskReuse(AssetFiles files, FilePlacer placement) {
   }
 
   private boolean hasSavedBytes(
-      LayeredFile disk, Found set, SetFile file, PageHashTableCache tables, Duration timeout)
+      Path link, Found set, SetFile file, PageHashTableCache tables, Duration timeout)
       throws IOException {
+    if (new SetFiles(files).canClone()) {
+      PageCache.drop(link); // the VM gets a reflink, which has the bytes on the drive
+    }
+    LayeredFile disk = LayeredFile.of(link);
     if (set.pending().isPresent()) {
       return set.pending().get().hasBytes(file.getName(), disk);
     }

@@ -281,11 +281,12 @@ public final class SaveCapture implements AutoCloseable {
 
   /**
    * A reflink includes the zeros that a VMM writes for unused memory, so it is used only if space
-   * is plentiful.
+   * is plentiful. It also has the drive's bytes, which may be damaged while the guest's are intact.
    */
   private boolean tryClone(String name, VmFile source, Form form) throws IOException {
     Path target = files.path(name, form);
-    if (source.cloneTo(target)
+    if (!journal.durableSets().cache().hasFoundCorruption()
+        && source.cloneTo(target)
         && files.reservations.hasPlentyFor(source.dataBytes())
         && files.reservations.tryGrow(source.dataBytes())) {
       files.expect(name, form, source.crc()); // the page cache has the source, but not the clone

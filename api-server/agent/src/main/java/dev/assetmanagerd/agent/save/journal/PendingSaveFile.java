@@ -113,7 +113,7 @@ public record PendingSaveFile(
       if (!suspect || PendingSaveFiles.holds(() -> hasBytes(LayeredFile.of(reflink)))) {
         return files.held(reflink);
       }
-      files.trusted.clear();
+      foundDamage();
     }
     if (!isDiff() || Files.exists(path(Form.PLAIN))) {
       return hold();
@@ -205,7 +205,7 @@ public record PendingSaveFile(
     if (right) {
       files.expect(name, Form.PLAIN, crc);
     } else {
-      files.trusted.clear();
+      foundDamage();
     }
     return right;
   }
@@ -333,7 +333,8 @@ public record PendingSaveFile(
   private KnownSet linkedSet() {
     boolean stored =
         !JournalMessages.file(entry.getContent(), name).orElseThrow().getChecksum().isEmpty();
-    return stored ? entry.getContent() : entry.getParent();
+    // With this save's token, the search for another copy would return to this file.
+    return stored ? entry.getContent().toBuilder().clearPublication().build() : entry.getParent();
   }
 
   private boolean hasParentsBytes(Path file) throws IOException {
@@ -349,7 +350,7 @@ public record PendingSaveFile(
   }
 
   private LocalBlob fetchParent() throws IOException {
-    files.trusted.clear();
+    foundDamage();
     if (JournalMessages.file(linkedSet(), name).isEmpty()) {
       throw lost("its copy is damaged or missing");
     }
@@ -432,8 +433,16 @@ public record PendingSaveFile(
     files.recount();
   }
 
-  private StatusRuntimeException lost(String why) {
+  private void foundDamage() {
     files.trusted.clear();
+    // Only once, or each retry of the upload would have all cached files verified again.
+    if (files.damaged.add(name)) {
+      journal.durableSets().cache().reportCorruption();
+    }
+  }
+
+  private StatusRuntimeException lost(String why) {
+    foundDamage();
     StatusRuntimeException loss =
         ErrorReason.SAVE_DAMAGED.error(
             "file %s of snapshot %s in %s is lost: %s"

@@ -6,6 +6,7 @@ import com.google.common.collect.Sets;
 import com.google.common.io.MoreFiles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
+import java.util.Set;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -85,6 +86,9 @@ public final class PendingSaveFiles {
 
   /** Why the last read of a file has failed, by its name in the set. */
   final Map<String, StatusRuntimeException> losses = new ConcurrentHashMap<>();
+
+  /** The files in which this process has found damage, even if it could repair them. */
+  final Set<String> damaged = ConcurrentHashMap.newKeySet();
 
   private final Path directory;
   private final AtomicInteger holders = new AtomicInteger(1);
