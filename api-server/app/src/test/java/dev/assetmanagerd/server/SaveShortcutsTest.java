@@ -3,23 +3,13 @@ package dev.assetmanagerd.server;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.collect.Lists;
-import com.google.common.collect.Maps;
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import com.google.protobuf.util.JsonFormat;
-import java.nio.channels.FileChannel;
-import java.lang.ref.Reference;
-import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.PackSizeThresholds;
-import dev.assetmanagerd.packing.Packs;
-import dev.assetmanagerd.packing.TinyFilesAreLarge;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.FileExtents;
@@ -31,20 +21,12 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Random;
 import java.util.concurrent.Semaphore;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -54,107 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * history.
  */
 @Tag("slow")
-@ExtendWith(TinyFilesAreLarge.class)
-class SaveShortcutsTest extends VmFixture {
-  private final long seed = Long.getLong("shortcuts.seed", 1);
-  private ScratchFileSystem xfs;
-  private ScratchFileSystem ext4;
-  private Random random;
-  private RandomGuest guest;
-  private String name;
-  private TestAgent host;
-  private Path home;
-
-  @BeforeAll
-  void mount() throws Exception {
-    xfs = ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs")));
-    ext4 = ScratchFileSystem.ext4(Files.createDirectory(directory.resolve("ext4")));
-  }
-
-  @AfterAll
-  void unmount() {
-    Stream.of(xfs, ext4)
-        .filter(Objects::nonNull)
-        .forEach(
-            disk ->
-                soon(
-                    () -> {
-                      System.gc(); // only a collection ends the guest's mappings
-                      disk.close();
-                    }));
-  }
-
-  private TestAgent agentOn(String type, String id) throws Exception {
-    Path usual = directory;
-    directory = (type.equals("xfs") ? xfs : ext4).directory();
-    try {
-      return agent(id, "MAX_CACHE_SIZE=60MiB");
-    } finally {
-      directory = usual;
-    }
-  }
-
-  private void boot(String type, String vm) throws Exception {
-    name = vm + "-" + type;
-    random = new Random(seed);
-    host = agentOn(type, name);
-    guest = new RandomGuest(random, upload(name + ".disk", RandomGuest.BYTES));
-    ok(create(name + ".set", "{'name': 'disk', 'assetId': '" + name + ".disk'}"));
-    ok(call(host, "Create", name, ", 'from': '" + name + ".set'"));
-    ok(prepareVm(host, name, "first", ""));
-    home = vm(host, "first");
-    save(host, name, guest.pause(home, false));
-  }
-
-  private void resume(String target) throws Exception {
-    ok(prepareVm(host, name, target, ""));
-    home = vm(host, target);
-    assertGuestsBytes(home);
-  }
-
-  private void assertGuestsBytes(Path files) throws IOException {
-    assertThat(Arrays.mismatch(Files.readAllBytes(files.resolve("disk")), guest.disk))
-        .as("disk in %s, seed %d", files, seed)
-        .isEqualTo(-1);
-    assertThat(Arrays.mismatch(Files.readAllBytes(files.resolve("memory")), guest.memory))
-        .as("memory in %s, seed %d", files, seed)
-        .isEqualTo(-1);
-  }
-
-  /** Waits for the last save, checks it, and returns its memory file. */
-  @CanIgnoreReturnValue
-  private SetFile assertStored() throws Exception {
-    soon(() -> ok(call(host, "Await", name, "")));
-    GetSetResponse.Builder set = GetSetResponse.newBuilder();
-    JsonFormat.parser()
-        .merge(ok(sets(node, "GetSet", "{'id': 'vm:" + name + "'}")).toString(), set);
-    Map<String, Path> blobs = new HashMap<>();
-    set.getMembersList()
-        .forEach(
-            member -> blobs.put(member.getChecksum(), node.blobs().resolve(member.getLocation())));
-    Path expanded = Files.createDirectories(directory.resolve("expanded"));
-    List<SetFile> files = Manifests.files(set.getManifest());
-    for (SetFile file : files) {
-      Packs.expand(
-          file,
-          Lists.transform(Manifests.checksums(file), blobs::get),
-          expanded.resolve(file.getName()));
-    }
-    assertGuestsBytes(expanded);
-    return Maps.uniqueIndex(files, SetFile::getName).get("memory");
-  }
-
-  private Path cached(Sha256 blob) {
-    return host.directory.resolve("cache").resolve(blob.location());
-  }
-
-  /** Changes a byte, but not the time. */
-  private static void flip(Path file, int at) throws IOException {
-    FileTime time = Files.getLastModifiedTime(file);
-    write(file, at, new byte[] {(byte) ~Files.readAllBytes(file)[at]});
-    Files.setLastModifiedTime(file, time);
-  }
-
+class SaveShortcutsTest extends GuestFixture {
   private void loseOrDamageTables() throws IOException {
     for (Path file : DurableFiles.list(host.directory.resolve("cache/ee"), "*")) {
       try {
@@ -371,210 +253,6 @@ class SaveShortcutsTest extends VmFixture {
 
     restore("late", late);
     resume("undone");
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void damageFoundInOneVersionDoesNotComeBackFromAnother(boolean inEarlier) throws Exception {
-    boot("xfs", "shared-" + inEarlier);
-    Sha256 earlier = SetFiles.nameOf(assertStored());
-    save(host, name, guest.pause(home, true) + RELEASE);
-    Sha256 later = SetFiles.nameOf(assertStored());
-    flip(cached(earlier), 5);
-    flip(cached(later), 5); // on the device, they share this block
-
-    assertThat(host.cache().verify(inEarlier ? earlier : later)).isFalse();
-
-    resume("again");
-  }
-
-  @Test
-  void damageFoundInTheCacheDoesNotComeBackFromAPendingSave() throws Exception {
-    boot("xfs", "linked");
-    Sha256 parent = SetFiles.nameOf(assertStored());
-    cutOff(host);
-    try {
-      ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
-      flip(cached(parent), 5);
-      assertThat(host.cache().verify(parent)).isFalse();
-
-      resume("again");
-    } finally {
-      network.heal();
-    }
-  }
-
-  @Test
-  void uploadDoesNotPutKnownDamageBackIntoTheCache() throws Exception {
-    boot("xfs", "uploaded");
-    Sha256 parent = SetFiles.nameOf(assertStored());
-    cutOff(host);
-    ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
-    flip(cached(parent), 5);
-    assertThat(host.cache().verify(parent)).isFalse();
-    network.heal();
-    assertStored();
-
-    host.start(); // forgets the damage
-
-    resume("again");
-  }
-
-  /** Returns the cached memory of the VM's durable save, which is intact. */
-  @CanIgnoreReturnValue
-  private Path bootAndFindDamageElsewhere(String vm) throws Exception {
-    boot("xfs", vm);
-    Path memory = cached(SetFiles.nameOf(assertStored()));
-    Sha256 other = new Sha256(TestWeb.sha256(upload(vm + ".other", 100)));
-    prepare(host, vm + ".other");
-    flip(cached(other), 5);
-    assertThat(host.cache().verify(other)).isFalse();
-    return memory;
-  }
-
-  @Test
-  void pendingSavesStaySmallAfterDamageElsewhere() throws Exception {
-    bootAndFindDamageElsewhere("unharmed");
-    cutOff(host);
-
-    for (int round = 0; round < 2; round++) {
-      ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
-      resume("round" + round);
-    }
-
-    String memory = TestWeb.sha256("memory".getBytes(US_ASCII));
-    assertThat(LiveStore.entries(host.directory.resolve("cache/pending")))
-        .anyMatch(file -> file.endsWith(memory + ".diff"))
-        .noneMatch(file -> file.endsWith(memory + ".plain"));
-  }
-
-  @Test
-  void pageCacheDoesNotHideDamageOfAPendingSaveOnceTheDriveIsSuspect() throws Exception {
-    Path parent = bootAndFindDamageElsewhere("hidden");
-    cutOff(host);
-    ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
-    resume("before");
-    ok(call(host, "Release", name, ""));
-    damageOnDrive(parent);
-
-    resume("after");
-  }
-
-  /** Damages all files that share this file's first block, but not their pages in memory. */
-  private void damageOnDrive(Path file) throws Exception {
-    String overwriteFirstSector =
-        """
-        sync -f "$0"
-        sector=$(xfs_bmap "$0" | awk 'NR > 1 && $3 != "hole" { print $3 + 0; exit }')
-        dd if=/dev/urandom of="$1" seek="$sector" count=1 conv=notrunc
-        """;
-    Path drive = xfs.directory().resolveSibling("image");
-    assertThat(exec("sh", "-ec", overwriteFirstSector, file.toString(), drive.toString())).isZero();
-  }
-
-  /** The agent finds the damage in the image, while the page cache hides it in the VM's disk. */
-  private void findDamageBeneathDisk(Sha256 image) throws Exception {
-    assertThat(Files.readAllBytes(home.resolve("disk"))).isEqualTo(guest.disk);
-    damageOnDrive(home.resolve("disk"));
-    PageCache.drop(cached(image));
-    assertThat(host.cache().verify(image)).isFalse();
-  }
-
-  @Test
-  void reusedDiskIsVerifiedOnTheDrive() throws Exception {
-    bootAndFindDamageElsewhere("reused");
-    Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
-    guest.writeDisk(home.resolve("disk"), 550 * PAGE, bytes(1, PAGE));
-    save(host, name, guest.pause(home, true) + RELEASE);
-    findDamageBeneathDisk(image);
-
-    resume("first");
-  }
-
-  @Test
-  void damagedKernelOfAPendingSaveIsFetchedAgain() throws Exception {
-    name = "inherits";
-    host = agentOn("xfs", name);
-    Semaphore uploads = new Semaphore(0);
-    host.failPoints = point -> {
-      if (point == FailPoint.PUBLISH_AFTER_PLAN) {
-        uploads.acquireUninterruptibly();
-        uploads.release();
-      }
-    };
-    host.start();
-    try {
-      createVm(host, name, "");
-      begin(host, name, "one");
-      pause(host, "one", "moment");
-      ok(call(host, "Save", name, PAUSED + RELEASE));
-      Sha256 kernel = new Sha256(TestWeb.sha256("kernel of inherits".getBytes(US_ASCII)));
-      flip(cached(kernel), 5);
-      assertThat(host.cache().verify(kernel)).isFalse();
-
-      begin(host, name, "two");
-
-      assertThat(vm(host, "two/vmlinux")).hasContent("kernel of inherits");
-    } finally {
-      uploads.release();
-    }
-  }
-
-  @Test
-  void damageFoundInAPendingSaveDoesNotComeBackFromItsParent() throws Exception {
-    boot("xfs", "fallback");
-    byte[] disk = guest.disk.clone();
-    byte[] memory = guest.memory.clone();
-    guest.writeDisk(home.resolve("disk"), 350 * PAGE, bytes(1, 200 * PAGE)); // too much for a diff
-    cutOff(host);
-    var saved = ok(call(host, "Save", name, guest.pause(home, true)));
-    damageOnDrive(home.resolve("disk"));
-    LiveStore.entries(host.directory.resolve("cache/pending")).forEach(PageCache::drop);
-    network.heal();
-    soon(() -> assertThat(call(host, "Await", name, "").body()).contains("data_loss"));
-    ok(sets(host.api, "DiscardSnapshot", "{'id': " + saved.get("saveId") + "}"));
-    ok(call(host, "Release", name, ", 'force': true"));
-    guest.disk = disk;
-    System.arraycopy(memory, 0, guest.memory, 0, memory.length);
-
-    resume("again");
-  }
-
-  @Test
-  void saveDoesNotCloneBlocksOfASuspectDrive() throws Exception {
-    boot("xfs", "cloned");
-    Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
-    guest.writeDisk(home.resolve("disk"), 350 * PAGE, bytes(1, 200 * PAGE));
-    // The mapping keeps the intact page in memory, even if the machine drops its caches.
-    try (FileChannel disk = FileChannel.open(home.resolve("disk"))) {
-      var intact = disk.map(FileChannel.MapMode.READ_ONLY, 0, disk.size()).load();
-      findDamageBeneathDisk(image);
-
-      save(host, name, guest.pause(home, true) + RELEASE);
-      Reference.reachabilityFence(intact);
-    }
-
-    assertStored();
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"set", "disk"})
-  void damageFoundInASaveDoesNotComeBackFromItsImage(String asset) throws Exception {
-    boot("xfs", "image-" + asset);
-    damageOnDrive(home.resolve("disk"));
-    for (Sha256 file : host.cache().digests()) {
-      if (Sha256.isMadeUp(file.hex())) {
-        var unused = host.cache().verify(file);
-      }
-    }
-    assertThat(host.cache().hasFoundCorruption()).isTrue();
-
-    PageCache.drop(cached(new Sha256(TestWeb.sha256(guest.disk))));
-    Path other = vm(host, "other");
-    host.api.run("asset", "prepare", name + "." + asset, "--target=" + other);
-
-    assertThat(TestNode.filesOfSize(other, guest.disk.length))
-        .allSatisfy(file -> assertThat(Arrays.mismatch(Files.readAllBytes(file), guest.disk)).isEqualTo(-1));
   }
 
   private void restore(String checkpoint, byte[] memory) throws Exception {

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.host.prepare;
 
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
@@ -18,6 +17,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.settings.PrepareSettings;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.host.prepare;
 
-import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.PageHashTableCache;
@@ -14,6 +13,7 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;

@@ -22,6 +22,7 @@ import dev.assetmanagerd.packing.PackThreads;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.packing.ParallelFiles;
 import dev.assetmanagerd.storage.cache.CacheFullException;
+import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.FileExtents;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -251,7 +252,9 @@ public final class SaveCapture implements AutoCloseable {
    * compares its own clone with this one.
    */
   private Optional<Copied> tryCopyUnshared(String name, VmFile source) throws IOException {
-    if (!files.reservations.canClone() || !PackSizeThresholds.isLarge(source.dataBytes())) {
+    if (!files.reservations.canClone()
+        || !trustsDrive()
+        || !PackSizeThresholds.isLarge(source.dataBytes())) {
       return Optional.empty();
     }
     Path clone = files.path(name, Form.CLONE);
@@ -281,11 +284,11 @@ public final class SaveCapture implements AutoCloseable {
 
   /**
    * A reflink includes the zeros that a VMM writes for unused memory, so it is used only if space
-   * is plentiful. It also has the drive's bytes, which may be damaged while the guest's are intact.
+   * is plentiful.
    */
   private boolean tryClone(String name, VmFile source, Form form) throws IOException {
     Path target = files.path(name, form);
-    if (!journal.durableSets().cache().hasFoundCorruption()
+    if (trustsDrive()
         && source.cloneTo(target)
         && files.reservations.hasPlentyFor(source.dataBytes())
         && files.reservations.tryGrow(source.dataBytes())) {
@@ -294,6 +297,11 @@ public final class SaveCapture implements AutoCloseable {
     }
     Files.deleteIfExists(target);
     return false;
+  }
+
+  /** A reflink has the drive's bytes, which may be damaged while the guest's pages are intact. */
+  private boolean trustsDrive() {
+    return !journal.durableSets().cache().hasFoundCorruption();
   }
 
   private void copyRanges(String name, VmFile source, DiffCopy own, DiffParentFile base)
@@ -337,6 +345,11 @@ public final class SaveCapture implements AutoCloseable {
         changes = byTable.isPresent() ? byTable.get() : now.changesSince(before);
       } catch (BadPackException | EOFException | NoSuchFileException e) {
         return Optional.empty(); // a damaged parent must not prevent a full snapshot
+      } catch (IOException e) {
+        if (DiskFailure.of(e) != DiskFailure.IO_ERROR) {
+          throw e;
+        }
+        return Optional.empty(); // nor must an unreadable one
       }
       List<Data> own = DiffRanges.atMost(MAX_RANGES, changes.ranges());
       List<Data> all = base.rangesWith(own);
