@@ -172,6 +172,7 @@ final class CarelessCaller {
     Rival winner = ofFirst.isAccepted() ? first : second;
     Rival loser = ofFirst.isAccepted() ? second : first;
     vm.goOnWith(winner.host(), winner.guest());
+    vm.awaitNoPendingRival(winner.request().getId());
     vm.accepted(winner.request().getId(), ofFirst.isAccepted() ? ofFirst : ofSecond);
     Answer answer = lose(loser.host(), vm.runAndSave(loser.guest(), false));
     DurableFiles.deleteRecursively(loser.guest().directory());

@@ -1,10 +1,13 @@
 package dev.assetmanagerd.clustertests.chaos.agent;
 
+import static org.awaitility.Awaitility.await;
+
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import io.grpc.Status.Code;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -131,6 +134,17 @@ final class CheckedVm {
     if (resumed.isClean()) {
       good = newest;
     }
+  }
+
+  /** Until this host hears that another has discarded its save, a resume warns of that save. */
+  void awaitNoPendingRival(String id) {
+    Snapshot own = new Snapshot(id, guest.moment());
+    await("the host forgets the rival of " + id)
+        .pollInSameThread()
+        .atMost(Duration.ofMinutes(4))
+        .until(
+            () -> tryResume(host, id, own).texts(),
+            texts -> texts.stream().noneMatch(text -> text.contains("passes over")));
   }
 
   /** Waits until the newest snapshot is durable, and checks the VM from the other host. */
