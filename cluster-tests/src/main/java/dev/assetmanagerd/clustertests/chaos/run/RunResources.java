@@ -197,7 +197,7 @@ final class RunResources implements AutoCloseable {
             .with("BUILDERD_POLL_INTERVAL", "500ms")
             .with("BUILDERD_RETRY_DELAY", "500ms")
             .with("BUILDERD_START_GRACE", "2s")
-            .with("BUILDERD_TIMEOUT", "34s")
+            .with("BUILDERD_TIMEOUT", "90s") // a build that times out may rightly run twice
             .with("BUILDERD_FAILURE_TTL", "1s");
   }
 
