@@ -30,13 +30,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A slow call says nothing: it may wait for a build. So its node is pinged meanwhile. If another
  * node answers that ping first, the call is sent there too, and the first answer counts. The
- * idempotency key makes sure that a change is made once.
+ * idempotency key makes sure that a change is made once. The cluster does not remember refusals, so
+ * a change that one node has refused can still succeed at the other.
  */
 public final class FailoverCall<Q, S> {
   /** How long a call is pending before its node is pinged, and between two pings. */
   private static final Duration FIRST_CHECK = Duration.ofMillis(300);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration WAIT_AFTER_REFUSAL = Duration.ofSeconds(3);
   private static final Backoff RETRIES = Backoff.ofMillis(10, 500);
 
   /** The Go clients wait 30 s, and a last search for a node may take 3.4 s. */
@@ -62,6 +64,7 @@ public final class FailoverCall<Q, S> {
   private int failures;
   private boolean outcomeUnknown;
   private @Nullable StatusRuntimeException lastFailure;
+  private @Nullable StatusRuntimeException refusal;
 
   /** Must run in the context of the caller, whose deadline and trace the attempts get. */
   FailoverCall(
@@ -129,6 +132,25 @@ public final class FailoverCall<Q, S> {
     StatusRuntimeException error = ApiErrors.of(failure);
     CallFailure failed = CallFailure.of(error);
     boolean overloaded = failed.isOverload();
+    if (refusal == null
+        && rule.changes()
+        && !attempts.isEmpty()
+        && !overloaded
+        && !failed.isNodeFailure()) {
+      refusal = error;
+      var unused =
+          timer.schedule(
+              () -> steps.execute(() -> refuse(error)),
+              WAIT_AFTER_REFUSAL.toNanos(),
+              TimeUnit.NANOSECONDS);
+    }
+    if (refusal != null) {
+      outcomeUnknown |= tracer.sent() && failed.outcomeUnknown();
+      if (attempts.isEmpty()) {
+        refuse(refusal);
+      }
+      return;
+    }
     if (!overloaded && (failed.isStillWorking() || !failed.isNodeFailure())) {
       result.completeExceptionally(error);
       return;
@@ -143,6 +165,16 @@ public final class FailoverCall<Q, S> {
       nodes.avoid(node);
       checkAfter(RETRIES.pause(failures++));
     }
+  }
+
+  private void refuse(StatusRuntimeException error) {
+    Metadata trailers = new Metadata();
+    trailers.merge(CallFailure.of(error).trailers());
+    if (outcomeUnknown || !attempts.isEmpty()) {
+      trailers.discardAll(CallFailure.OUTCOME);
+      trailers.put(CallFailure.OUTCOME, "unknown");
+    }
+    result.completeExceptionally(error.getStatus().asRuntimeException(trailers));
   }
 
   private void checkAfter(Duration pause) {
@@ -165,7 +197,7 @@ public final class FailoverCall<Q, S> {
   }
 
   private void checked(String node, @Nullable Throwable failure) {
-    if (result.isDone()) {
+    if (result.isDone() || refusal != null) {
       return;
     }
     if (failure != null) {

@@ -9,12 +9,17 @@ import dev.assetmanagerd.agent.v1.PingResponse;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
+import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.tls.ConnectionSecurity;
+import dev.assetmanagerd.vm.v1.DeleteVmRequest;
+import dev.assetmanagerd.vm.v1.VmResponse;
+import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -22,8 +27,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class FailoverCallTest {
   /** Holds the first query for longer than calls are retried, and then fails it. */
@@ -51,6 +59,95 @@ class FailoverCallTest {
         first.join().onError(Status.UNAVAILABLE.asException());
       }
     }
+  }
+
+  /** Leaves the answer to a deletion to the test, and answers no pings meanwhile. */
+  private static final class SlowNode
+      implements AgentServiceGrpc.AsyncService, VmServiceGrpc.AsyncService, AutoCloseable {
+    final CompletableFuture<StreamObserver<VmResponse>> deletion = new CompletableFuture<>();
+    private final Server server;
+
+    SlowNode() throws IOException {
+      server =
+          NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+              .addService(AgentServiceGrpc.bindService(this))
+              .addService(VmServiceGrpc.bindService(this))
+              .build()
+              .start();
+    }
+
+    String address() {
+      return "127.0.0.1:" + server.getPort();
+    }
+
+    @Override
+    public void deleteVm(DeleteVmRequest request, StreamObserver<VmResponse> response) {
+      deletion.complete(response);
+    }
+
+    @Override
+    public void ping(PingRequest request, StreamObserver<PingResponse> response) {
+      if (!deletion.isDone()) {
+        response.onNext(PingResponse.getDefaultInstance());
+        response.onCompleted();
+      }
+    }
+
+    @Override
+    public void close() {
+      server.shutdownNow();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "succeeds, done",
+    "refuses, FAILED_PRECONDITION",
+    "hangs, FAILED_PRECONDITION unknown"
+  })
+  void refusalIsNotFinalWhileAnotherNodeHasTheSameChange(String other, String expected)
+      throws Exception {
+    ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    try (SlowNode first = new SlowNode();
+        SlowNode second = new SlowNode();
+        NodeSelector nodes =
+            new NodeSelector(
+                "cluster",
+                "host",
+                List.of(first.address(), second.address()),
+                ConnectionSecurity.PLAIN,
+                Duration.ZERO)) {
+      await()
+          .atMost(Duration.ofMinutes(2))
+          .ignoreExceptions()
+          .until(() -> !nodes.healthy().join().isEmpty());
+      var request = DeleteVmRequest.getDefaultInstance();
+      var call =
+          new FailoverCall<>(
+              nodes, timer, VmServiceGrpc.getDeleteVmMethod(), request, new Metadata());
+      var outcome =
+          call.start(first.address())
+              .handle(
+                  (reply, failure) -> failure == null ? "done" : describe(CallFailure.of(failure)));
+      StreamObserver<VmResponse> copy = second.deletion.get(1, TimeUnit.MINUTES);
+
+      first.deletion.get(1, TimeUnit.MINUTES).onError(Status.FAILED_PRECONDITION.asException());
+      await().during(Duration.ofMillis(100)).until(() -> !outcome.isDone());
+      if (other.equals("succeeds")) {
+        copy.onNext(VmResponse.getDefaultInstance());
+        copy.onCompleted();
+      } else if (other.equals("refuses")) {
+        copy.onError(Status.FAILED_PRECONDITION.asException());
+      }
+
+      assertThat(outcome.get()).isEqualTo(expected);
+    } finally {
+      timer.shutdownNow();
+    }
+  }
+
+  private static String describe(CallFailure failure) {
+    return failure.status().getCode() + (failure.outcomeUnknown() ? " unknown" : "");
   }
 
   @Test
