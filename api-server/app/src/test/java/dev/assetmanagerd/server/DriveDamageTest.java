@@ -10,7 +10,6 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
-import java.lang.ref.Reference;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -202,7 +201,7 @@ class DriveDamageTest extends GuestFixture {
       findDamageBeneathDisk(image);
 
       save(host, name, guest.pause(home, true) + RELEASE);
-      Reference.reachabilityFence(intact);
+      assertThat(intact.get(0)).isEqualTo(guest.disk[0]);
     }
 
     assertStored();
@@ -260,7 +259,7 @@ class DriveDamageTest extends GuestFixture {
       ok(prepareVm(host, "unshared-fork", "fork", "")); // expands the parent again
 
       save(host, name, guest.pause(home, true) + RELEASE);
-      Reference.reachabilityFence(intact);
+      assertThat(intact.get(0)).isEqualTo(guest.disk[0]);
     }
 
     assertStored();
