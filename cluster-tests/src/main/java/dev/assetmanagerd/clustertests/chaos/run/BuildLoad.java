@@ -81,6 +81,11 @@ final class BuildLoad implements AutoCloseable {
                 .addAllUploadTo(now.getUploadToList())
                 .setDurationMillis(BUILD_MILLIS));
     List<Finding> missing = new ArrayList<>();
+    // One after the other, the builds would take minutes on a busy machine.
+    for (String image : images) {
+      var query = WaitingQueries.forImage(image);
+      var unused = WaitingQueries.start(cluster.nodes(), query, 1, PATIENCE);
+    }
     long deadline = System.nanoTime() + END_MAX.toNanos();
     for (String image : images) {
       if (!isThere(image, deadline)) {
