@@ -3,7 +3,6 @@ package dev.assetmanagerd.clustertests;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.cluster.v1.CheckClusterRequest;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse;
 import dev.assetmanagerd.cluster.v1.CheckClusterResponse.Verdict;
@@ -12,7 +11,6 @@ import dev.assetmanagerd.cluster.v1.ClusterServiceGrpc;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import io.grpc.StatusRuntimeException;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -37,7 +35,7 @@ final class ReplicaCheckTest {
 
   @Test
   void changedReplicaIsFoundUnderLoadAndRebuiltFromTheOthers() throws Exception {
-    TestCluster cluster = clusters.running();
+    TestCluster cluster = clusters.start(3);
     List<String> assets = SampleAssets.create(cluster.leader(), "tampered", LOOPS + 1);
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -47,7 +45,6 @@ final class ReplicaCheckTest {
           .isEqualTo(Verdict.VERDICT_EQUAL);
 
       cluster.stop(victim);
-      forgetEarlierRebuilds(victim);
       tamper(victim, assets.get(LOOPS));
       cluster.start(victim);
       loops.throttleDuring(cluster::awaitReady);
@@ -95,15 +92,6 @@ final class ReplicaCheckTest {
                     .withDeadlineAfter(40, TimeUnit.SECONDS)
                     .checkCluster(CheckClusterRequest.getDefaultInstance()),
             response -> true);
-  }
-
-  /** A node rebuilds itself at most once a day, and another test may have rebuilt this one. */
-  private static void forgetEarlierRebuilds(Node stopped) throws IOException {
-    for (Path entry : MoreFiles.listFiles(stopped.dataDirectory())) {
-      if (entry.getFileName().toString().startsWith("set-aside-")) {
-        new NodeFiles(stopped).delete(entry);
-      }
-    }
   }
 
   /** Makes a change that no check of pages and references can notice. */
