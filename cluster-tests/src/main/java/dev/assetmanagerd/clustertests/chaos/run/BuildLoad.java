@@ -9,6 +9,7 @@ import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.WaitingQueries;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -81,14 +82,12 @@ final class BuildLoad implements AutoCloseable {
                 .addAllUploadTo(now.getUploadToList())
                 .setDurationMillis(BUILD_MILLIS));
     List<Finding> missing = new ArrayList<>();
-    // One after the other, the builds would take minutes on a busy machine.
-    for (String image : images) {
-      var query = WaitingQueries.forImage(image);
-      var unused = WaitingQueries.start(cluster.nodes(), query, 1, PATIENCE);
-    }
+    // The clients collect unused images. Building them again one by one would take minutes.
+    Map<String, CompletableFuture<QueryAssetsResponse>> answers = new HashMap<>();
+    images.forEach(image -> answers.put(image, request(image)));
     long deadline = System.nanoTime() + END_MAX.toNanos();
     for (String image : images) {
-      if (!isThere(image, deadline)) {
+      if (!isThere(image, answers.computeIfAbsent(image, this::request), deadline)) {
         missing.add(
             new Finding(image + " cannot be had though builder and cluster are well", List.of()));
       }
@@ -104,13 +103,17 @@ final class BuildLoad implements AutoCloseable {
         Verdict.of("what was asked for is built in the end", missing, Map.of()));
   }
 
-  private boolean isThere(String image, long deadline) {
-    for (long left = left(deadline); left > 0; left = left(deadline)) {
-      CompletableFuture<QueryAssetsResponse> answer =
-          WaitingQueries.start(cluster.nodes(), WaitingQueries.forImage(image), 1, PATIENCE).get(0);
+  private CompletableFuture<QueryAssetsResponse> request(String image) {
+    return WaitingQueries.start(cluster.nodes(), WaitingQueries.forImage(image), 1, PATIENCE)
+        .get(0);
+  }
+
+  private boolean isThere(
+      String image, CompletableFuture<QueryAssetsResponse> first, long deadline) {
+    for (var answer = first; left(deadline) > 0; answer = request(image)) {
       try {
         // The answer may be a remembered failure. The image is then requested again.
-        if (answer.get(left, TimeUnit.NANOSECONDS).getAssetsCount() == 1) {
+        if (answer.get(left(deadline), TimeUnit.NANOSECONDS).getAssetsCount() == 1) {
           return true;
         }
       } catch (ExecutionException | TimeoutException e) {
