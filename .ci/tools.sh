@@ -21,7 +21,7 @@ check_machine() {
 install_packages() {
   apt-get update -qq
   apt_install e2fsprogs fdisk xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
-    prometheus chromium{,-driver,-headless-shell} ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
+    prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
     qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
     protobuf-compiler libprotobuf-dev systemd-container openssh-client lintian
 }

@@ -32,7 +32,7 @@ final class Browser implements AutoCloseable {
   Browser() {
     ChromeOptions options =
         new ChromeOptions()
-            .setBinary(program("chromium-headless-shell", "chromium"))
+            .setBinary(program("chromium"))
             .addArguments(
                 "--headless",
                 "--disable-gpu",
@@ -56,13 +56,12 @@ final class Browser implements AutoCloseable {
     driver.manage().timeouts().scriptTimeout(PATIENCE).pageLoadTimeout(Duration.ofSeconds(30));
   }
 
-  private static File program(String... names) {
-    String[] path = System.getenv("PATH").split(":", -1);
-    return Stream.of(names)
-        .flatMap(name -> Stream.of(path).map(directory -> new File(directory, name)))
+  private static File program(String name) {
+    return Stream.of(System.getenv("PATH").split(":"))
+        .map(directory -> new File(directory, name))
         .filter(File::canExecute)
         .findFirst()
-        .orElseGet(() -> Assumptions.abort(String.join(" or ", names) + " is not installed"));
+        .orElseGet(() -> Assumptions.abort(name + " is not installed"));
   }
 
   void screen(int width, String colours) {
