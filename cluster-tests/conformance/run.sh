@@ -7,7 +7,7 @@
 # Needs Go to build the suite.
 set -euo pipefail
 
-suite=connectrpc.com/conformance/cmd/connectconformance
+suite=connectrpc.com/conformance
 version=v1.0.5
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -19,11 +19,16 @@ if ! command -v go >/dev/null; then
   exit 1
 fi
 
-bin=${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests/connectconformance-$version
+bin=${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests/conformance-$version
 if [ ! -x "$bin/connectconformance" ]; then
   echo "conformance: building $suite@$version"
   mkdir -p "$bin"
-  GOBIN=$bin go install "$suite@$version"
+  go mod download "$suite@$version"
+  cp -rT --no-preserve=mode "$(go env GOMODCACHE)/$suite@$version" "$bin/source"
+  # The suite would spend most of its time looking for differences between large messages that are equal.
+  sed -i '/diff := cmp.Diff(expectedMsg, actualMsg,/i if proto.Equal(expectedMsg, actualMsg) { continue }' \
+    "$bin/source/internal/app/connectconformance/results.go"
+  go build -C "$bin/source" -buildvcs=false -o "$bin/" ./cmd/connectconformance
 fi
 
 shopt -s nullglob
