@@ -35,5 +35,6 @@ rm -rf gen
 node_modules/.bin/buf generate ../../proto/src/main/proto --include-imports \
   --path ../../proto/src/main/proto/asset --path ../../proto/src/main/proto/deploy/assetmanagerd \
   --path ../../proto/src/main/proto/assetmanagerd/lease --path ../../proto/src/main/proto/assetmanagerd/options.proto
+node_modules/.bin/buf build ../../proto/src/main/proto --exclude-source-info -o gen/schema.binpb
 
 exec node src/main.mjs "$@"

@@ -5,8 +5,10 @@ import { spawn } from "node:child_process";
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { fileURLToPath } from "node:url";
 
-const BUF = fileURLToPath(new URL("../node_modules/.bin/buf", import.meta.url));
-const SCHEMA = fileURLToPath(new URL("../../../proto/src/main/proto", import.meta.url));
+// The package's own command would start Node.js for each call.
+const PLATFORM = `${process.platform}-${process.arch}`.replace("linux-arm64", "linux-aarch64");
+const BUF = fileURLToPath(new URL(`../node_modules/@bufbuild/buf-${PLATFORM}/bin/buf`, import.meta.url));
+const SCHEMA = fileURLToPath(new URL("../gen/schema.binpb", import.meta.url));
 
 /** Runs `buf curl` and returns its standard output. If it fails, throws with its standard error. */
 function curl(args, input = "") {

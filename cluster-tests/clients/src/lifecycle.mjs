@@ -7,12 +7,13 @@ import { leases } from "./leases.mjs";
 import { failure } from "./report.mjs";
 import { AssetType, AssetStatus, StorageBackend } from "../gen/asset/v1/asset_pb.js";
 
-const UPLOAD_BYTES = 4 * 1024 * 1024;
+const LARGE_BYTES = 4 * 1024 * 1024;
+const SMALL_BYTES = 100_000;
 const CHUNK_BYTES = 64 * 1024;
 
 /** The content of uploads. The first bytes differ, so that each upload is a new asset. */
-function content() {
-  const bytes = Buffer.alloc(UPLOAD_BYTES, "assetmanagerd");
+function content(size) {
+  const bytes = Buffer.alloc(size, "assetmanagerd");
   randomBytes(32).copy(bytes);
   return bytes;
 }
@@ -27,8 +28,8 @@ async function* uploadOf(bytes, metadata) {
 }
 
 /** Uploads with a transport that can stream, for checks of transports that cannot. */
-export async function store(client, run) {
-  const bytes = content();
+export async function store(client, run, size) {
+  const bytes = content(size);
   const metadata = {
     name: `clients-${run}`,
     type: AssetType.KERNEL,
@@ -51,7 +52,7 @@ export async function lifecycle(
   report,
   where,
   service,
-  { transport, streams },
+  { transport, streams, large },
   uploader,
   neighbour,
   directory,
@@ -59,16 +60,17 @@ export async function lifecycle(
   const client = createClient(service, transport);
   const run = randomUUID();
   const check = (name, body) => report.check(`${where}: ${name}`, body);
+  const size = large && streams ? LARGE_BYTES : SMALL_BYTES;
   let asset;
   let lease;
   let registered;
   let index;
 
   await check("upload", async () => {
-    const stored = await store(streams ? client : uploader, run);
+    const stored = await store(streams ? client : uploader, run, size);
     asset = stored.asset;
     assert.equal(asset.checksum, stored.sha256);
-    assert.equal(asset.sizeBytes, BigInt(UPLOAD_BYTES));
+    assert.equal(asset.sizeBytes, BigInt(size));
     assert.equal(asset.status, AssetStatus.AVAILABLE);
   });
   if (!asset) {
@@ -170,7 +172,7 @@ export async function lifecycle(
 
   if (streams) {
     await check("an upload without metadata is invalid_argument", async () => {
-      await failure(Code.InvalidArgument, () => client.uploadAsset(uploadOf(content())));
+      await failure(Code.InvalidArgument, () => client.uploadAsset(uploadOf(content(size))));
     });
 
     await check("an upload that stalls ends at its deadline", async () => {

@@ -28,7 +28,9 @@ for (const [number, url] of urls.entries()) {
       createClient(service, createConnectTransport({ baseUrl, httpVersion: "2" }));
     for (const way of transports(url)) {
       const where = `${url} ${service.typeName} ${way.name}`;
-      await lifecycle(report, where, service, way, plain(url), plain(neighbourUrl), directory);
+      // Flow control depends only on the transport, so each has one large upload.
+      const large = number === 0 && service === services[0];
+      await lifecycle(report, where, service, { ...way, large }, plain(url), plain(neighbourUrl), directory);
     }
     await json(report, `${url} ${service.typeName} JSON`, `${url}/${service.typeName}`);
   }
