@@ -77,6 +77,18 @@ final class Browser implements AutoCloseable {
   void open(Node node, String page) {
     driver.get("about:blank");
     driver.get(node.uri("/#" + page).toString());
+    awaitPage();
+  }
+
+  /** Goes to another page of the open console, as a link does. */
+  void goTo(String page) {
+    driver.executeAsyncScript(
+        "addEventListener('hashchange', () => arguments[1](), {once: true}); location.hash = arguments[0]",
+        page);
+    awaitPage();
+  }
+
+  private void awaitPage() {
     soon(
         () -> {
           assertThat(texts("h1")).isNotEmpty();
@@ -116,7 +128,9 @@ final class Browser implements AutoCloseable {
 
   /** What axe-core finds on the page, of any severity. */
   List<?> violations() throws IOException {
-    driver.executeScript(Resources.toString(Resources.getResource("axe.min.js"), UTF_8));
+    if (Boolean.FALSE.equals(driver.executeScript("return 'axe' in window"))) {
+      driver.executeScript(Resources.toString(Resources.getResource("axe.min.js"), UTF_8));
+    }
     return (List<?>)
         driver.executeScript(
             "return axe.run({preload: false, resultTypes: ['violations']}).then(r => r.violations.map(v => v.id + v.nodes[0].html))");

@@ -194,6 +194,7 @@ class ConsoleTest {
   @CsvSource({"1280, light", "390, dark"})
   void everyPageFitsTheScreenAndPassesTheAudit(int width, String colours) throws IOException {
     browser.screen(width, colours);
+    browser.open(cluster.follower(), "");
     for (String page :
         List.of(
             "overview",
@@ -210,7 +211,7 @@ class ConsoleTest {
             "audit",
             "backups",
             "cluster")) {
-      browser.open(cluster.follower(), page);
+      browser.goTo(page);
       browser.picture(page.replaceAll("\\?.*", "") + "-" + width);
 
       assertThat(browser.texts("[role=alert]")).as(page).isEmpty();
@@ -681,6 +682,7 @@ class ConsoleTest {
     browser.press("Sign in");
     browser.type("[name=token]", READER, Keys.ENTER);
     browser.awaitText("#caller", "token:guest");
+    browser.open(node, "");
 
     for (String page :
         List.of(
@@ -695,7 +697,7 @@ class ConsoleTest {
             "leases",
             "storage",
             "garbage")) {
-      browser.open(node, page);
+      browser.goTo(page);
       assertThat(
               browser.texts(
                   "main [type=button]:not(.copy, [aria-label^=Download]), main input[type=checkbox], [role=alert]"))

@@ -159,6 +159,7 @@ class ConsoleVmsTest {
   @CsvSource({"1366, light", "390, dark"})
   void pagesFitTheScreenWithUuidsAsNames(int width, String colours) throws IOException {
     browser.screen(width, colours);
+    browser.open(node, "");
     for (String page :
         List.of(
             "vms?text=c0de000",
@@ -167,7 +168,7 @@ class ConsoleVmsTest {
             "sets",
             "overview",
             "garbage?snapshots=shown")) {
-      browser.open(node, page);
+      browser.goTo(page);
       browser.picture("uuids-" + page.replaceAll("\\W", "-") + "-" + width);
 
       assertThat(browser.texts("[role=alert], main img")).as(page).isEmpty();
@@ -259,7 +260,7 @@ class ConsoleVmsTest {
     browser.open(node, "assets");
     String found = browser.texts("h2").get(0).replace(" found", "");
     for (String page : List.of("overview", "storage", "cluster")) {
-      browser.open(node, page);
+      browser.goTo(page);
       assertThat(browser.texts(".figures div"))
           .as(page)
           .contains("Assets" + found, "Files of sets3");
