@@ -70,7 +70,7 @@ final class VmRecoveryTest {
     bucket.copyTo(copy, key -> true);
 
     recover(Optional.of(backup));
-    cluster.nodes().forEach(node -> cluster.set(node, "S3_BUCKET", copy.name()));
+    cluster = clusters.prepare(1, options -> copy.asStore(options).with("REPLACED_WINDOW", "0s"));
     recover(Optional.empty());
   }
 
