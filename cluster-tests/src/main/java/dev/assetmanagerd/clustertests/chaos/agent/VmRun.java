@@ -14,6 +14,7 @@ import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.observe.VmObserver;
 import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
@@ -87,7 +88,7 @@ public final class VmRun {
     Path directory = Files.createTempDirectory(Files.createDirectories(target), "vms-");
     Encryption ofNodes = new SelfSignedTls(directory, "node");
     Encryption ofHosts = new SelfSignedTls(directory, "client");
-    S3Server store = S3Server.shared();
+    S3Server store = RealServer.MINIO.isInstalled() ? RealServer.MINIO.shared() : S3Server.shared();
     ClusterOptions options =
         ClusterOptions.of(3, directory)
             .withEncryption(ofNodes)

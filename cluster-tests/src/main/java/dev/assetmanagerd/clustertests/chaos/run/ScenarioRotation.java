@@ -19,8 +19,7 @@ final class ScenarioRotation {
           "agent-kill-leader",
           "agent-offline",
           VmRun.ID,
-          "kill-one+kill-all",
-          "partition-leader+one-way-leader");
+          "partition-leader+one-way-leader+kill-one+kill-all");
 
   private ScenarioRotation() {}
 
