@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.base.Suppliers;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import java.io.IOException;
@@ -15,7 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 
 /**
  * An archive of the program's loaded classes (class-data sharing). With it, a node starts in half
@@ -24,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 final class ClassArchive {
   private static final boolean AHEAD_OF_TIME = Runtime.version().feature() >= 25;
   private static final String USE = AHEAD_OF_TIME ? "-XX:AOTCache=" : "-XX:SharedArchiveFile=";
-  private static final String REHEARSAL = "dev.assetmanagerd.server.NodeRehearsal";
 
   /** Tests need the classes alone. Benchmarks rehearse as long as the launcher does. */
   private static final String ROUNDS =
@@ -33,7 +33,25 @@ final class ClassArchive {
   private static final boolean FOR_TESTS = System.getProperty("rehearsal.rounds") == null;
   private static final String SHARE = "-Xshare:";
 
-  private ClassArchive() {}
+  static final ClassArchive NODES = new ClassArchive("dev.assetmanagerd.server.NodeRehearsal");
+
+  /** Java 25 loads all classes of an archive at its start, so commands have a smaller one. */
+  static final ClassArchive COMMANDS =
+      new ClassArchive(
+          "dev.assetmanagerd.server.CommandRehearsal",
+          "-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider",
+          "-Dio.netty.transport.noNative=true",
+          "-Dio.netty.jfr.enabled=false",
+          "-Dio.netty.allocator.type=pooled");
+
+  private final String rehearsal;
+  private final List<String> properties;
+  private final Supplier<Optional<Path>> archive = Suppliers.memoize(this::findOrMake);
+
+  private ClassArchive(String rehearsal, String... properties) {
+    this.rehearsal = rehearsal;
+    this.properties = List.of(properties);
+  }
 
   /**
    * Returns the JVM arguments that use the archive.
@@ -46,12 +64,13 @@ final class ClassArchive {
     if (jvm.stream().anyMatch(argument -> argument.startsWith(SHARE))) {
       return List.of();
     }
-    if (Made.FILE == null) {
+    Optional<Path> file = NODES.archive.get();
+    if (file.isEmpty()) {
       return List.of();
     }
     List<String> arguments =
         new ArrayList<>(
-            List.of(USE + Made.FILE, AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off"));
+            List.of(USE + file.get(), AHEAD_OF_TIME ? "-Xlog:aot*=off" : "-Xlog:cds=off"));
     if (AHEAD_OF_TIME && FOR_TESTS) {
       // Most processes of tests end before they call what the rehearsal would have compiled.
       arguments.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTReplayTraining"));
@@ -60,103 +79,103 @@ final class ClassArchive {
   }
 
   /** Returns the archive, if this Java also accepts it for a copy of the jars with their times. */
-  static Optional<Path> forCopiedJars() {
-    return AHEAD_OF_TIME ? Optional.ofNullable(Made.FILE) : Optional.empty();
+  Optional<Path> forCopiedJars() {
+    return AHEAD_OF_TIME ? archive.get() : Optional.empty();
   }
 
-  /** Creates the archive when it is first needed. */
-  private static final class Made {
-    static final @Nullable Path FILE = find();
-
-    private static @Nullable Path find() {
-      List<Path> jars = ProductProgram.jars();
-      if (!ProductProgram.isInJars()) {
-        return null;
-      }
-      try {
-        Path directory = Files.createDirectories(targetDirectory().resolve("class-archives"));
-        Path file = directory.resolve(name(jars) + ".jsa");
-        try (FileChannel lock =
-            FileChannel.open(
-                directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-          var unused = lock.lock(); // held until the channel is closed
-          if (!Files.exists(file)) {
-            make(directory, file);
-          }
+  private Optional<Path> findOrMake() {
+    List<Path> jars = ProductProgram.jars();
+    if (!ProductProgram.isInJars()) {
+      return Optional.empty();
+    }
+    try {
+      Path directory = Files.createDirectories(targetDirectory().resolve("class-archives"));
+      Path file = directory.resolve(name(jars) + ".jsa");
+      try (FileChannel lock =
+          FileChannel.open(
+              directory.resolve(rehearsal + ".lock"),
+              StandardOpenOption.CREATE,
+              StandardOpenOption.WRITE)) {
+        var unused = lock.lock(); // held until the channel is closed
+        if (!Files.exists(file)) {
+          make(directory, file);
         }
-        return file;
-      } catch (IOException | RuntimeException e) {
-        System.err.println("nodes start more slowly, for there is no archive of classes: " + e);
-        return null;
       }
+      return Optional.of(file);
+    } catch (IOException | RuntimeException e) {
+      System.err.println("nodes start more slowly, for there is no archive of classes: " + e);
+      return Optional.empty();
     }
+  }
 
-    private static void make(Path directory, Path file) throws IOException {
-      Path work = Files.createTempDirectory(directory, "rehearsal");
-      Path list = work.resolve("list");
-      Path made = work.resolve("new");
-      if (AHEAD_OF_TIME) {
-        java(
-            work,
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=" + (FOR_TESTS ? 1 : 4),
-            "-XX:AOTMode=record",
-            "-XX:AOTConfiguration=" + list,
-            REHEARSAL,
-            work.toString(),
-            ROUNDS);
-        java(
-            work,
-            "-XX:+UseSerialGC",
-            "-XX:AOTMode=create",
-            "-XX:+UnlockDiagnosticVMOptions",
-            "-XX:-AOTAdapterCaching",
-            "-XX:AOTConfiguration=" + list,
-            USE + made);
-      } else {
-        java(
-            work,
-            "-XX:TieredStopAtLevel=1",
-            "-XX:DumpLoadedClassList=" + list,
-            REHEARSAL,
-            work.toString(),
-            ROUNDS);
-        java(work, "-XX:+UseG1GC", "-Xshare:dump", "-XX:SharedClassListFile=" + list, USE + made);
-      }
-      Files.move(made, file, StandardCopyOption.ATOMIC_MOVE);
-      MoreFiles.deleteRecursively(work, RecursiveDeleteOption.ALLOW_INSECURE);
+  private void make(Path directory, Path file) throws IOException {
+    Path work = Files.createTempDirectory(directory, "rehearsal");
+    Path list = work.resolve("list");
+    Path made = work.resolve("new");
+    if (AHEAD_OF_TIME) {
+      java(
+          work,
+          "-XX:+UseSerialGC",
+          "-XX:TieredStopAtLevel=" + (FOR_TESTS ? 1 : 4),
+          "-XX:AOTMode=record",
+          "-XX:AOTConfiguration=" + list,
+          rehearsal,
+          work.toString(),
+          ROUNDS);
+      java(
+          work,
+          "-XX:+UseSerialGC",
+          "-XX:AOTMode=create",
+          "-XX:+UnlockDiagnosticVMOptions",
+          "-XX:-AOTAdapterCaching",
+          "-XX:AOTConfiguration=" + list,
+          USE + made);
+    } else {
+      java(
+          work,
+          "-XX:TieredStopAtLevel=1",
+          "-XX:DumpLoadedClassList=" + list,
+          rehearsal,
+          work.toString(),
+          ROUNDS);
+      java(work, "-XX:+UseG1GC", "-Xshare:dump", "-XX:SharedClassListFile=" + list, USE + made);
     }
+    Files.move(made, file, StandardCopyOption.ATOMIC_MOVE);
+    MoreFiles.deleteRecursively(work, RecursiveDeleteOption.ALLOW_INSECURE);
+  }
 
-    private static void java(Path work, String... arguments) throws IOException {
-      List<String> command =
-          new ArrayList<>(
-              List.of(ProductProgram.java(), "-Xmx512m", "-cp", ProductProgram.ownClassPath()));
-      command.addAll(ProductProgram.jvmArguments());
-      command.addAll(List.of(arguments));
-      Path log = work.resolve("log");
-      Process process =
-          new ProcessBuilder(command)
-              .redirectErrorStream(true)
-              .redirectOutput(log.toFile())
-              .start();
-      if (process.onExit().join().exitValue() != 0) {
-        throw new IOException("see " + log);
-      }
+  private void java(Path work, String... arguments) throws IOException {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                ProductProgram.java(),
+                "-Xmx512m",
+                "-Xms256m",
+                "-cp",
+                ProductProgram.ownClassPath()));
+    command.addAll(ProductProgram.jvmArguments());
+    command.addAll(properties);
+    command.addAll(List.of(arguments));
+    Path log = work.resolve("log");
+    Process process =
+        new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile()).start();
+    if (process.onExit().join().exitValue() != 0) {
+      throw new IOException("see " + log);
     }
+  }
 
-    /** Each build has its own archive, because the JVM rejects an archive of other jars. */
-    private static String name(List<Path> jars) throws IOException {
-      StringBuilder all = new StringBuilder(Runtime.version() + ROUNDS);
-      for (Path jar : jars) {
-        all.append(jar).append(Files.size(jar)).append(Files.getLastModifiedTime(jar));
-      }
-      return UUID.nameUUIDFromBytes(all.toString().getBytes(UTF_8)).toString();
+  /** Each build has its own archive, because the JVM rejects an archive of other jars. */
+  private String name(List<Path> jars) throws IOException {
+    StringBuilder all = new StringBuilder(Runtime.version() + rehearsal + ROUNDS);
+    for (Path jar : jars) {
+      all.append(jar).append(Files.size(jar)).append(Files.getLastModifiedTime(jar));
     }
+    return UUID.nameUUIDFromBytes(all.toString().getBytes(UTF_8)).toString();
+  }
 
-    private static Path targetDirectory() {
-      Path classes =
-          Path.of(ClassArchive.class.getProtectionDomain().getCodeSource().getLocation().getPath());
-      return Objects.requireNonNull(classes.getParent());
-    }
+  private static Path targetDirectory() {
+    Path classes =
+        Path.of(ClassArchive.class.getProtectionDomain().getCodeSource().getLocation().getPath());
+    return Objects.requireNonNull(classes.getParent());
   }
 }

@@ -78,7 +78,20 @@ final class TourTest {
    */
   private void launcher() throws IOException {
     String release = System.getProperty("tour.launcher");
-    List<String> words = release == null ? ProductProgram.command(List.of()) : List.of(release);
+    List<String> words;
+    if (release != null) {
+      words = List.of(release);
+    } else if (ProductProgram.isInJars()) {
+      CopiedProgram.install(work.resolve("program"));
+      words =
+          List.of(
+              "env",
+              "JAVA_HOME=" + System.getProperty("java.home"),
+              "ASSETMANAGERD_JAVA_OPTS=" + CopiedProgram.JAVA_OPTIONS,
+              work + "/program/assetmanagerd");
+    } else {
+      words = ProductProgram.command(List.of());
+    }
     String command = "'" + String.join("' '", words) + "'";
     Path launcher = work.resolve("assetmanagerd");
     Files.writeString(launcher, "#!/bin/sh\nexec " + command + " \"$@\"\n");

@@ -8,7 +8,6 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
-import dev.assetmanagerd.s3server.TestJvm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,7 +16,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -40,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(420)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-final class ContainerImageTest {
+final class VmsFromImagesTest {
   private static final Path PROJECT = Path.of("..").toAbsolutePath().normalize();
   private static final String FIRST_VM = "docs/operations/container-to-vm.md";
   private static final Duration PATIENCE = Duration.ofMinutes(3);
@@ -51,8 +49,7 @@ final class ContainerImageTest {
           "JAVA_HOME",
           System.getProperty("java.home"),
           "ASSETMANAGERD_JAVA_OPTS",
-          String.join(" ", TestJvm.options())
-              + (Runtime.version().feature() < 25 ? "" : " -XX:-AOTReplayTraining"),
+          CopiedProgram.JAVA_OPTIONS,
           "project",
           PROJECT.toString(),
           "debian",
@@ -88,7 +85,7 @@ final class ContainerImageTest {
             features = has_journal,extent,inline_data
           }' >mke2fs.conf
         """);
-    installProgram();
+    CopiedProgram.install(work.resolve("program"));
     registry = start("registry", "exec docker-registry serve registry.yml");
     startDev();
     run(
@@ -98,31 +95,12 @@ final class ContainerImageTest {
         "assetmanagerd asset upload - --id init --type disk-image <overlay.tar; assetmanagerd channel move base/init init");
   }
 
-  /**
-   * Copies the program to where the user nobody can read it. The launcher gets the tests' class
-   * archive and its order of the jars, because making the launcher's own archives takes minutes.
-   */
-  private void installProgram() throws Exception {
-    run(
-        """
-        mkdir program && cd program
-        cp -r --preserve=timestamps $project/assetmanagerd $project/api-server/target/{lib,assetmanagerd-api-server-*.jar} .
-        jars=$(ls $PWD/*.jar $PWD/lib/*.jar | LC_ALL=C sort | paste -sd:)
-        ln *.jar lib/
-        sed -i "/^find_archives$/a class_path=$jars node_classes=$PWD/archive client_classes=$PWD/archive" assetmanagerd
-        """);
-    Optional<Path> archive = ClassArchive.forCopiedJars();
-    if (archive.isPresent()) {
-      run("install -m 644 '" + archive.get() + "' program/archive");
-    }
-  }
-
   private void startDev() {
     dev =
         start(
             "dev",
             """
-            cd home && export UNKEY_ASSETMANAGERD_{BUILDER_OVERLAY=base/init,PULL_HOSTS=$registry,REGISTRY_MIRRORS=docker.io=$registry}
+            cd home && export UNKEY_ASSETMANAGERD_{BUILDER_OVERLAY=base/init,PULL_HOSTS=$registry,REGISTRY_MIRRORS=docker.io=$registry,SCRUB_RATE=0}
             exec unshare --mount sh -c 'mount --bind ../mke2fs.conf /etc/mke2fs.conf &&
               exec setpriv --reuid=nobody --regid=nogroup --clear-groups ../program/assetmanagerd dev --agents 2 --port 7083 --metrics-port 7467'
             """);
