@@ -32,7 +32,7 @@ stage_tools() {
   check_machine
   mkdir -p "$tools/bin"
   trap wait EXIT
-  install_packages & # uses only one core
+  { install_packages; touch "$work/packages"; } & # uses only one core
   ! is_chosen slow || use_packaged_release $last_release
   wait $!
 }
@@ -40,6 +40,7 @@ stage_tools() {
 # Uses the time in which earlier stages wait. If this fails, the stage that needs the tool tries again and reports it.
 fetch_tools_early() {
   renice -n 19 -p $BASHPID
+  until [[ -e $work/packages ]]; do sleep 1; done
   ! is_chosen slow || use_tools_of_slow_tests
   ! is_chosen operations || use_s3 "${other_s3_servers[@]}"
   ! is_chosen rollout || use_test_hosts
@@ -52,6 +53,7 @@ stage_quick() {
   measure_coverage_of quick
   mvn -B -ntp verify
   touch "$work/jars"
+  cp -r proto/target/classes "$work/proto.new" && mv -T "$work"/proto{.new,} # saves lint a minute
   [[ ! -e $stale ]] || { echo "the build has kept $stale"; return 1; }
 }
 
@@ -91,7 +93,11 @@ stage_lint() {
   deploy/site/build
   # Maven would not compile again what other stages have built.
   copy_sources "$work/lint"
-  cd "$work/lint" && mvn -B -ntp -T1 -Plint test-compile
+  mkdir -p "$work/lint/proto/target"
+  [[ ! -e $work/proto ]] || cp -r "$work/proto" "$work/lint/proto/target/classes"
+  cd "$work/lint" || return
+  [[ -e proto/target/classes ]] || { mvn -B -ntp -q compile -pl proto && rm -r proto/target/{maven-status,generated-sources}; }
+  mvn -B -ntp -T1 -Plint -Dproto.compiled test-compile
 }
 
 is_chosen() { [[ " $chosen " == *" $1 "* ]]; }
@@ -123,6 +129,7 @@ stage_package() {
 chaos() {
   build
   use_newer_jdk
+  use_s3 minio
   cluster-tests/chaos --require-all --at-once 2 "$@" | tee "$work/chaos.log"
 }
 

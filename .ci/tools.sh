@@ -5,6 +5,9 @@ tools=${CI_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/assetmanagerd-tests}
 export PATH=$tools/bin:$PATH DEBIAN_FRONTEND=noninteractive
 # Go's compiler and the Go programs of tests then spend less time collecting garbage.
 export GOGC=400
+# Nobody debugs these programs, and without cgo they share one build of the standard library.
+GOFLAGS="$(go env GOFLAGS || true) -gcflags=all=-dwarf=false -ldflags=-w"
+export GOFLAGS CGO_ENABLED=0
 
 apt_install() { apt-get install -y -qq --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@" >/dev/null; }
 
@@ -88,7 +91,7 @@ build_packaged_release() { # COMMIT DIRECTORY
   # The version of a package comes from git.
   git clone -q . "$2"
   git -C "$2" checkout -q "$1"
-  (cd "$2" && MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn -B -ntp -q package -Pfull -Dmaven.test.skip=true -pl deploy/package -am)
+  (cd "$2" && MAVEN_OPTS="${MAVEN_OPTS:-} -XX:+UseTransparentHugePages" mvn -B -ntp -q package -Pfull -Dmaven.test.skip=true -pl deploy/package -am)
 }
 
 # One build serves the upgrade tests of the program and of its Debian package.
