@@ -133,7 +133,7 @@
     <excludedGroups>slow</excludedGroups>
     <groups/>
     <histories.count>40</histories.count>
-    <test.forks>3</test.forks>
+    <test.forks>2</test.forks>
     <test.jvm.args/>
     <test.agent/>
     <test.pages/>

@@ -112,7 +112,7 @@
     <profile>
       <id>full</id>
       <properties>
-        <test.forks>5</test.forks> <!-- with four, the cores are idle a third of the time -->
+        <test.forks>3</test.forks> <!-- each JVM loads and compiles the whole program -->
       </properties>
     </profile>
   </profiles>

@@ -189,6 +189,31 @@
       <build>
         <plugins>
           <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <configuration>
+                  <excludedGroups>slow &amp; !process-state,${excludedGroups}</excludedGroups>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- One JVM loads and compiles the program once, and lives long enough for the optimising compiler to pay. -->
+                <id>concurrent-classes</id>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <excludedGroups>!slow | process-state,${excludedGroups}</excludedGroups>
+                  <forkCount>1</forkCount>
+                  <runOrder>alphabetical</runOrder>
+                  <reportNameSuffix>concurrent</reportNameSuffix>
+                  <argLine>"@${project.basedir}/src/test/concurrent-jvm.options" ${test.jvm.args} ${test.pages} ${test.agent}</argLine>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <groupId>org.cyclonedx</groupId>
             <artifactId>cyclonedx-maven-plugin</artifactId>
             <executions>

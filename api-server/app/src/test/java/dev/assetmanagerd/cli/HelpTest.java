@@ -25,7 +25,7 @@ class HelpTest {
 
   private static String run(String... arguments) {
     StringWriter out = new StringWriter();
-    assertThat(Main.commandLine().setOut(new PrintWriter(out)).execute(arguments)).isZero();
+    assertThat(PROGRAM.setOut(new PrintWriter(out)).execute(arguments)).isZero();
     return out.toString();
   }
 

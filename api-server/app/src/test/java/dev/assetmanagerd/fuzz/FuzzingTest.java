@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once found something, then with new ones.
  */
 @Tag("slow")
+@Tag("process-state")
 @Tag("operations")
 class FuzzingTest {
   private static final Path WORK = Path.of("target", "fuzz").toAbsolutePath();

@@ -65,6 +65,7 @@ import org.slf4j.LoggerFactory;
 
 /** Calls every method of a node in every role. */
 @Tag("slow")
+@Tag("process-state")
 class AccessTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
 

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** The backups that a cluster makes without BACKUP_LOCATION. */
 @Tag("slow")
+@Tag("process-state")
 class BackupsInTheStoreTest extends DrillFixture {
   private static final String POLL_INTERVAL = "assetmanagerd.store-poll-millis";
 

@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * root.
  */
 @Tag("slow")
+@Tag("process-state")
 @Tag("root")
 @Timeout(120)
 class FrozenStoreTest {

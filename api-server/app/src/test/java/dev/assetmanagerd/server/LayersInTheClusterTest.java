@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Test;
 
 /** Layered saves on their way to a real S3 server, and what the cluster then does with them. */
 @Tag("slow")
+@Tag("process-state")
 class LayersInTheClusterTest extends VmFixture {
   private static final String FALLBACKS =
       "assetmanager_agent_bucket_fallbacks_total{direction=\"upload\"}";

@@ -34,6 +34,7 @@ import org.opentest4j.TestAbortedException;
 
 /** Compares the metrics that nodes and agents show with the page that documents them. */
 @Tag("slow")
+@Tag("process-state")
 class MetricsPageTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
   private static final String ASSETS = "asset.v1.AssetManagerService/";

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Pulls from servers that behave as a test wants. ContainerImageTest has a real registry. */
+/** Pulls from servers that behave as a test wants. VmsFromImagesTest has a real registry. */
 class PullTest extends PullFixture {
   /** In two streams, as parallel compressors make them. */
   private static byte[] compressed(String algorithm, byte[] bytes) throws IOException {

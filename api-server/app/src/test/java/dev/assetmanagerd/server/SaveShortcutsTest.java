@@ -36,6 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * history.
  */
 @Tag("slow")
+@Tag("process-state")
 class SaveShortcutsTest extends GuestFixture {
   private void loseOrDamageTables() throws IOException {
     for (Path file : DurableFiles.list(host.directory.resolve("cache/ee"), "*")) {

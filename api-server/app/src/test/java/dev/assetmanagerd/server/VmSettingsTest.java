@@ -28,8 +28,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
-/** What a host does with a VM's settings and its pulled image. ContainerImageTest boots them. */
+/** What a host does with a VM's settings and its pulled image. VmsFromImagesTest boots them. */
 @Tag("slow")
+@Tag("process-state")
 class VmSettingsTest extends SnapshotFixture {
   private static final String SECRET = "hunter2-of-this-vm";
   private static final String SETTINGS = ", 'settings': {'env': {'PASSWORD': '" + SECRET + "'}}";

@@ -1,12 +1,9 @@
 package dev.assetmanagerd.simulation;
 
 import static dev.assetmanagerd.client.ErrorReason.VM_NOT_FOUND;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,8 +12,6 @@ import java.util.TreeSet;
 
 /** Checks that an erased VM stays deleted, and searches all disks for what its guests wrote. */
 final class ErasureOracle {
-  /** Pages are random, so compression leaves them as they are. */
-  private static final int SAMPLE_BYTES = 16;
 
   private final Site site;
   private final Set<String> requested = new TreeSet<>();
@@ -68,10 +63,8 @@ final class ErasureOracle {
   }
 
   private List<Path> traces(String vm) throws IOException {
-    List<String> samples =
-        site.oracle.secrets(vm).stream()
-            .map(page -> page.substring(0, SAMPLE_BYTES).toString(ISO_8859_1))
-            .toList();
+    // Pages are random, so compression leaves them as they are.
+    Samples samples = new Samples(site.oracle.secrets(vm).stream());
     List<Path> files = new ArrayList<>(Trees.files(site.store.current()));
     files.addAll(Trees.files(site.node.root.resolve("cache")));
     for (SimulatedHost host : site.hosts) {
@@ -80,12 +73,8 @@ final class ErasureOracle {
     }
     List<Path> traces = new ArrayList<>();
     for (Path file : files) {
-      try {
-        if (samples.stream().anyMatch(Files.readString(file, ISO_8859_1)::contains)) {
-          traces.add(file);
-        }
-      } catch (NoSuchFileException deleted) {
-        // It was deleted after the listing.
+      if (samples.anyIsIn(file)) {
+        traces.add(file);
       }
     }
     return traces;

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * restore. {@code -Dsimulation.saves=3000} makes that more than a year.
  */
 @Tag("slow")
+@Tag("process-state")
 @ExtendWith(TinyFilesAreLarge.class)
 class LongLifeTest {
   private static final int SAVES = Integer.getInteger("simulation.saves", 80);

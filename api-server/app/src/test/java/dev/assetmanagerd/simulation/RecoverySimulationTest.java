@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * eight consecutive seeds combine each fault of the registry with each fault of the store.
  */
 @Tag("slow")
+@Tag("process-state")
 @ExtendWith(TinyFilesAreLarge.class)
 class RecoverySimulationTest {
   private static final String POLL_INTERVAL = "assetmanagerd.store-poll-millis";

@@ -1,16 +1,14 @@
 package dev.assetmanagerd.simulation;
 
 import static dev.assetmanagerd.simulation.VmCalls.saving;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.ImmutableSet;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.simulation.Script.Step;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -77,11 +75,10 @@ record ReturnSteps(Script script, VmLife vm) {
     SimulatedHost home = vm.anyHost();
     visit(life, home, 2);
     // Pages are random, so compression leaves them as they are.
-    List<String> samples =
-        life.oracle.last().files().get(Moment.MEMORY).data().values().stream()
-            .map(page -> page.substring(0, 16).toString(ISO_8859_1))
-            .filter(sample -> sample.chars().distinct().count() > 1)
-            .toList();
+    Samples samples =
+        new Samples(
+            life.oracle.last().files().get(Moment.MEMORY).data().values().stream()
+                .filter(page -> ImmutableSet.copyOf(page.substring(0, Samples.BYTES)).size() > 1));
     assertThat(hasCached(home, samples)).as("the search finds the VM").isTrue();
     visit(life, vm.otherThan(home), SAVES_AWAY);
     life.calls.delete(vm.node, DeleteVmRequest.newBuilder().setErase(script.oneIn(2))).ok();
@@ -93,14 +90,10 @@ record ReturnSteps(Script script, VmLife vm) {
     visit(life, home, 1);
   }
 
-  private static boolean hasCached(SimulatedHost host, List<String> samples) throws IOException {
+  private static boolean hasCached(SimulatedHost host, Samples samples) throws IOException {
     for (Path file : Trees.files(host.root.resolve("cache"))) {
-      try {
-        if (samples.stream().anyMatch(Files.readString(file, ISO_8859_1)::contains)) {
-          return true;
-        }
-      } catch (NoSuchFileException evicted) {
-        // It was evicted after the listing.
+      if (samples.anyIsIn(file)) {
+        return true;
       }
     }
     return false;

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Saves arrive faster than the leader deletes the ones that they replace. */
 @Tag("slow")
+@Tag("process-state")
 @ExtendWith(TinyFilesAreLarge.class)
 class SaveBacklogTest {
   private static final int PAGES = 256;

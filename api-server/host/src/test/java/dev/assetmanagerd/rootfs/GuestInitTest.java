@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What the builder decides for the init. ContainerImageTest boots it. */
+/** What the builder decides for the init. VmsFromImagesTest boots it. */
 class GuestInitTest {
   private static final String PASSWD =
       "# comment\nroot:x:0:0::/root:/bin/sh\r\n\napp:x:100:101::/home/app:\n+::::::";

@@ -18,6 +18,9 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.RegistryWriter;
 import dev.assetmanagerd.registry.model.LogPosition;
 import io.grpc.Deadline;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * its clocks and failures.
  */
 public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
+  private static byte @Nullable [] template;
+
   private final RegistryDatabase database;
   private final List<Command> applied = new ArrayList<>();
   private long wallMillis = 1_700_000_000_000L;
@@ -43,11 +48,35 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
   private @Nullable ClusterUnavailableException failure;
   private int partsBeforeFailure = Integer.MAX_VALUE;
 
-  /** The file must not exist. */
+  /** Creates the file if it does not exist. */
   public LocalRegistry(Path file) {
-    this.database = RegistryDatabase.open(file);
+    this(openCopyOfTemplate(file));
+  }
+
+  /** Creating and migrating the schema would take longer than most tests. */
+  private static synchronized RegistryDatabase openCopyOfTemplate(Path file) {
+    try {
+      if (template == null) {
+        try (LocalRegistry first = new LocalRegistry(RegistryDatabase.open(file))) {
+          first.raiseFormatLevel();
+        }
+        template = Files.readAllBytes(file);
+      } else if (Files.notExists(file)) {
+        Files.write(file, template);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return RegistryDatabase.open(file);
+  }
+
+  private LocalRegistry(RegistryDatabase database) {
+    this.database = database;
     LogPosition applied = database.read(RegistryView::applied);
     this.index = Math.max(0, applied.index());
+  }
+
+  private void raiseFormatLevel() {
     // The first clock reading of a term is only the start for later ones. A new cluster has the
     // highest format level.
     apply(

@@ -11,36 +11,42 @@ import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Appends the wall and CPU seconds of each test class to the file that ASSETMANAGERD_TEST_TIMES
- * names. The CPU time includes the processes that the class starts. A second file, with the suffix
- * ".methods", lists the test methods that ran. JUnit finds this class by itself.
+ * names. The CPU time includes the processes that the class starts, and is unknown for concurrent
+ * classes. A second file, with the suffix ".methods", lists the test methods that ran. JUnit finds
+ * this class by itself.
  */
 public final class TestTimes implements BeforeAllCallback, AfterEachCallback, AfterAllCallback {
   private static final @Nullable String FILE = System.getenv("ASSETMANAGERD_TEST_TIMES");
   private static final double TICKS_PER_SECOND = 100;
 
-  private long startNanos;
-  private long startTicks;
+  private static final ExtensionContext.Namespace STARTS =
+      ExtensionContext.Namespace.create(TestTimes.class);
+
+  private record Start(long nanos, long ticks) {}
 
   @Override
   public void beforeAll(ExtensionContext context) {
     if (FILE != null && context.getEnclosingTestClasses().isEmpty()) {
-      startNanos = System.nanoTime();
-      startTicks = ticks();
+      context.getStore(STARTS).put(context.getUniqueId(), new Start(System.nanoTime(), ticks()));
     }
   }
 
   @Override
   public void afterAll(ExtensionContext context) throws IOException {
-    if (FILE != null && context.getEnclosingTestClasses().isEmpty()) {
+    if (FILE != null
+        && context.getStore(STARTS).get(context.getUniqueId()) instanceof Start start) {
       String line =
           String.format(
               Locale.ROOT,
-              "%7.1f %7.1f  %s%n",
-              (System.nanoTime() - startNanos) / 1e9,
-              (ticks() - startTicks) / TICKS_PER_SECOND,
+              "%7.1f %7s  %s%n",
+              (System.nanoTime() - start.nanos()) / 1e9,
+              context.getExecutionMode() == ExecutionMode.CONCURRENT
+                  ? "-"
+                  : Math.round((ticks() - start.ticks()) / TICKS_PER_SECOND) + "",
               context.getRequiredTestClass().getName().replace("dev.assetmanagerd.", ""));
       Files.writeString(Path.of(FILE), line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
     }
