@@ -13,7 +13,9 @@ import org.junit.jupiter.api.Test;
 class ConcurrentTestsTest {
   private static final Pattern CHANGES_THE_PROCESS =
       Pattern.compile(
-          "System\\.set(Property|Out|Err|In)\\(|addAppender|TinyFilesAreLarge|extends GuestFixture");
+          "System\\.(set\\w+|clearProperty|gc)\\(|addAppender|parallelStream"
+              + "|TinyFilesAreLarge|GuestFixture|new VmLife");
+  private static final Pattern SLOW = Pattern.compile("@Tag\\(\"slow\"\\)|extends \\w+Fixture");
 
   @Test
   void slowTestsThatChangeTheWholeProcessAreTagged() throws IOException {
@@ -23,8 +25,7 @@ class ConcurrentTestsTest {
           .allSatisfy(
               file -> {
                 String source = Files.readString(file);
-                if (source.contains("@Tag(\"slow\")")
-                    && CHANGES_THE_PROCESS.matcher(source).find()) {
+                if (SLOW.matcher(source).find() && CHANGES_THE_PROCESS.matcher(source).find()) {
                   assertThat(source.contains("@Tag(\"process-state\")"))
                       .as("%s has the tag process-state", file)
                       .isTrue();

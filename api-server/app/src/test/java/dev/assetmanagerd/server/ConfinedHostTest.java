@@ -69,6 +69,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * host "owner".
  */
 @Tag("slow")
+@Tag("process-state")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ConfinedHostTest {

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
+@Tag("process-state")
 class DelayedClaimsTest {
   private static final int REMEMBERED_CLAIMS = 32;
 

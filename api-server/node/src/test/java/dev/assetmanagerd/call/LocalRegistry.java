@@ -50,7 +50,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
 
   /** Creates the file if it does not exist. */
   public LocalRegistry(Path file) {
-    this(openCopyOfTemplate(file));
+    this(Files.exists(file) ? RegistryDatabase.open(file) : openCopyOfTemplate(file));
   }
 
   /** Creating and migrating the schema would take longer than most tests. */
@@ -61,7 +61,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
           first.raiseFormatLevel();
         }
         template = Files.readAllBytes(file);
-      } else if (Files.notExists(file)) {
+      } else {
         Files.write(file, template);
       }
     } catch (IOException e) {

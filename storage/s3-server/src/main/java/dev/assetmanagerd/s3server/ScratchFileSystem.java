@@ -104,7 +104,9 @@ public final class ScratchFileSystem implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    if (mounted && !run("umount", directory.toString())) {
+    // A process that another test is starting has copies of all open files for a moment.
+    String unmount = "for try in $(seq 25); do umount \"$0\" && exit; sleep 0.2; done; exit 1";
+    if (mounted && !run("sh", "-c", unmount, directory.toString())) {
       throw new IOException("cannot unmount " + directory);
     }
     mounted = false;
