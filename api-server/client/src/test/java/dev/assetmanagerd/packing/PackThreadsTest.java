@@ -3,6 +3,7 @@ package dev.assetmanagerd.packing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import dev.assetmanagerd.base.Await;
 import java.io.IOException;
 import java.time.Duration;
@@ -64,7 +65,8 @@ class PackThreadsTest {
 
   private static void meet(CountDownLatch all) {
     all.countDown();
-    assertThat(Await.opens(all, PATIENCE)).isTrue();
+    // The first thread that goes on may interrupt the others before they have woken up.
+    assertThat(Uninterruptibles.awaitUninterruptibly(all, PATIENCE)).isTrue();
   }
 
   @Test
