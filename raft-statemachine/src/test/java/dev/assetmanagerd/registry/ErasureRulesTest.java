@@ -52,16 +52,7 @@ class ErasureRulesTest {
 
   @Test
   void fileOfAForkThatIsNotRecoveredYetStays() {
-    accept(
-        original,
-        pause(
-            "fork",
-            "",
-            set ->
-                set.clearFiles()
-                    .addMembers(ModelSets.member(FILE))
-                    .getSnapshotBuilder()
-                    .setVm("fork")));
+    forkTheOriginal();
 
     repeatErasure();
 
@@ -82,6 +73,40 @@ class ErasureRulesTest {
     repeatErasure();
 
     assertThat(kept().isEmpty()).isEqualTo(erased);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"10, backup, true", "10, lease, true", "9, backup, false", "9, lease, false"})
+  void saveThatTheErasureDidNotKnowIsLeftToASweep(int level, String holder, boolean orphan) {
+    Asset file = Commands.asset("b.file");
+    accept(restored, Commands.raiseFormatLevel(level));
+    accept(restored, pause("b", "a", set -> {}));
+    accept(
+        restored,
+        holder.equals("backup")
+            ? BackupTestCommands.begin("backup")
+            : Commands.acquire(file.getId(), "lease", 3600));
+    original.wall += 60;
+    accept(original, pause("c", "a", set -> {}));
+
+    repeatErasure();
+    accept(restored, Commands.purge(file.getId()));
+
+    assertThat(kept()).isEmpty();
+    assertThat(isOrphan(file)).isEqualTo(orphan);
+  }
+
+  @Test
+  void backupKeepsTheFileOfAForkThatIsNotRecoveredYet() {
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+    accept(restored, BackupTestCommands.begin("backup"));
+    forkTheOriginal();
+
+    repeatErasure();
+    accept(restored, Commands.purge(FILE.getId()));
+
+    assertThat(isFileCondemned()).isFalse();
+    assertThat(isOrphan(FILE)).isFalse();
   }
 
   @Test
@@ -137,6 +162,19 @@ class ErasureRulesTest {
     }
   }
 
+  private void forkTheOriginal() {
+    accept(
+        original,
+        pause(
+            "fork",
+            "",
+            set ->
+                set.clearFiles()
+                    .addMembers(ModelSets.member(FILE))
+                    .getSnapshotBuilder()
+                    .setVm("fork")));
+  }
+
   private void repeatErasure() {
     accept(
         original,
@@ -158,6 +196,12 @@ class ErasureRulesTest {
 
   private List<String> kept() {
     return restored.database.read(view -> view.snapshots().kept("vm"));
+  }
+
+  private boolean isOrphan(Asset file) {
+    return restored.database.read(
+        view ->
+            !view.blobs().unreferenced(file.getBackend(), List.of(file.getLocation())).isEmpty());
   }
 
   private boolean isFileCondemned() {

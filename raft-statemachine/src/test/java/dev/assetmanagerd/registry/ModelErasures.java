@@ -113,6 +113,9 @@ final class ModelErasures {
         delete(id);
       }
     }
+    if (covered) {
+      formerBlobs.forEach(this::eraseBlob);
+    }
     // A fork that is not recovered yet may need the blobs that the erasure does not list.
     model.assets.blobs.condemned.retainAll(condemnedBefore);
     erasure.getLocationsList().forEach(this::eraseBlob);

@@ -191,7 +191,14 @@ final class ErasureHandler {
             .toList(),
         time);
     erasure.getLocationsList().forEach(location -> eraseUnlessNeeded(backend, location, time));
-    // Blobs that the original erasure spared may belong to a fork that is not recovered yet.
+    if (covered && time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES)) {
+      Set<String> ofForks = Set.copyOf(erasure.getKeptLocationsList());
+      rows.former(name).stream()
+          .filter(location -> !erased.contains(location) && !ofForks.contains(location))
+          .forEach(location -> eraseUnlessNeeded(backend, location, time));
+    }
+    // Blobs that the original erasure does not list may belong to a fork that is not recovered yet.
+    // They are left to a sweep, which runs only after the recovery.
     for (String location : rows.former(name)) {
       if (!erased.contains(location) && !condemnedBefore.contains(location)) {
         sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);

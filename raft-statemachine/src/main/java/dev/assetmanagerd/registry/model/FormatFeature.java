@@ -123,6 +123,11 @@ public enum FormatFeature {
    */
   ERASURE_OF_OLDER_SAVES(10),
   /**
+   * After a reapplied erasure, backups and leases do not keep the blobs of saves that the original
+   * erasure did not know.
+   */
+  ERASURE_OF_UNKNOWN_SAVES(10),
+  /**
    * Commands and outcomes distinguish VMs that had the same name, saves record their image, and a
    * VM's requirements can change.
    */
