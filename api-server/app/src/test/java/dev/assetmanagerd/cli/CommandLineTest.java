@@ -289,6 +289,20 @@ class CommandLineTest {
     assertThat(run("asset", "get", "k").exitCode()).isEqualTo(ExitCodes.UNAVAILABLE);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void refusalSaysIfAnUnansweredAttemptMayStillSucceed(boolean unanswered) throws Exception {
+    try (CliFixture first = CliFixture.in(Files.createDirectory(directory.resolve("first")))) {
+      first.loseLeader(unanswered);
+      String both = "--endpoint=127.0.0.1:%d,127.0.0.1:%d".formatted(first.port(), node.port());
+
+      CliRun ran = CliRun.of("asset", "acquire", "k", "--by=vm", "--idempotency-key=one", both);
+
+      assertThat(ran.exitCode()).as(ran.err()).isEqualTo(ExitCodes.NOT_FOUND);
+      assertThat(ran.err().contains("may still be made")).as(ran.err()).isEqualTo(unanswered);
+    }
+  }
+
   @Test
   void nextNodeIsAskedIfOneCannotBeReached() throws Exception {
     upload("k");

@@ -79,6 +79,14 @@ public final class CallFailedException extends RuntimeException {
   }
 
   /**
+   * Returns this failure for a change whose earlier attempt got no answer. The cluster does not
+   * remember refusals, so that attempt can still succeed.
+   */
+  CallFailedException withUnknownOutcome() {
+    return new CallFailedException(code, info, true, String.valueOf(getMessage()));
+  }
+
+  /**
    * Whether to ask another node.
    *
    * @param repeatable whether the call may be made again even if it was done

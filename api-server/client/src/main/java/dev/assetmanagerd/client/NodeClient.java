@@ -235,7 +235,7 @@ public final class NodeClient implements AutoCloseable {
         failure = e;
       }
       if (!failure.allowsFailover(repeatable)) {
-        throw failure;
+        throw unknown ? failure.withUnknownOutcome() : failure;
       }
       // The connection may be dead although it looks ready.
       Optional.ofNullable(channels.remove(endpoint)).ifPresent(ManagedChannel::shutdownNow);

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A slow call says nothing: it may wait for a build. So its node is pinged meanwhile. If another
  * node answers that ping first, the call is sent there too, and the first answer counts. The
  * idempotency key makes sure that a change is made once. The cluster does not remember refusals, so
- * a change that one node has refused can still succeed at the other.
+ * a change that one node has refused can still succeed at the other. Such a refusal is reported
+ * with an unknown outcome.
  */
 public final class FailoverCall<Q, S> {
   /** How long a call is pending before its node is pinged, and between two pings. */
@@ -152,7 +153,7 @@ public final class FailoverCall<Q, S> {
       return;
     }
     if (!overloaded && (failed.isStillWorking() || !failed.isNodeFailure())) {
-      result.completeExceptionally(error);
+      refuse(error);
       return;
     }
     outcomeUnknown |= rule.changes() && tracer.sent() && failed.outcomeUnknown();
@@ -168,13 +169,20 @@ public final class FailoverCall<Q, S> {
   }
 
   private void refuse(StatusRuntimeException error) {
+    if (!mayTakeEffect()) {
+      result.completeExceptionally(error);
+      return;
+    }
     Metadata trailers = new Metadata();
     trailers.merge(CallFailure.of(error).trailers());
-    if (outcomeUnknown || !attempts.isEmpty()) {
-      trailers.discardAll(CallFailure.OUTCOME);
-      trailers.put(CallFailure.OUTCOME, "unknown");
-    }
+    trailers.discardAll(CallFailure.OUTCOME);
+    trailers.put(CallFailure.OUTCOME, "unknown");
     result.completeExceptionally(error.getStatus().asRuntimeException(trailers));
+  }
+
+  /** Whether a node may have got the change without answering. */
+  private boolean mayTakeEffect() {
+    return outcomeUnknown || (rule.changes() && !attempts.isEmpty());
   }
 
   private void checkAfter(Duration pause) {
@@ -228,9 +236,10 @@ public final class FailoverCall<Q, S> {
   }
 
   private void fail(String why) {
-    boolean unknown = outcomeUnknown || (rule.changes() && !attempts.isEmpty());
     result.completeExceptionally(
-        unknown ? ApiErrors.outcomeUnknown(Code.UNAVAILABLE, why) : ApiErrors.unchanged(why));
+        mayTakeEffect()
+            ? ApiErrors.outcomeUnknown(Code.UNAVAILABLE, why)
+            : ApiErrors.unchanged(why));
   }
 
   private void cleanUp() {

@@ -80,6 +80,19 @@ class FailoverCallTest {
       return "127.0.0.1:" + server.getPort();
     }
 
+    void answer(String how) throws Exception {
+      StreamObserver<VmResponse> response = deletion.get(1, TimeUnit.MINUTES);
+      switch (how) {
+        case "succeeds" -> {
+          response.onNext(VmResponse.getDefaultInstance());
+          response.onCompleted();
+        }
+        case "refuses" -> response.onError(Status.FAILED_PRECONDITION.asException());
+        case "disconnects" -> close();
+        default -> assertThat(how).isEqualTo("hangs");
+      }
+    }
+
     @Override
     public void deleteVm(DeleteVmRequest request, StreamObserver<VmResponse> response) {
       deletion.complete(response);
@@ -101,11 +114,14 @@ class FailoverCallTest {
 
   @ParameterizedTest
   @CsvSource({
-    "succeeds, done",
-    "refuses, FAILED_PRECONDITION",
-    "hangs, FAILED_PRECONDITION unknown"
+    "refuses, succeeds, done",
+    "refuses, refuses, FAILED_PRECONDITION",
+    "refuses, hangs, FAILED_PRECONDITION unknown",
+    "refuses, disconnects, FAILED_PRECONDITION unknown",
+    "disconnects, refuses, FAILED_PRECONDITION unknown",
+    "disconnects, succeeds, done"
   })
-  void refusalIsNotFinalWhileAnotherNodeHasTheSameChange(String other, String expected)
+  void refusalIsNotFinalWhileAnotherNodeHasTheSameChange(String one, String other, String expected)
       throws Exception {
     ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     try (SlowNode first = new SlowNode();
@@ -129,16 +145,11 @@ class FailoverCallTest {
           call.start(first.address())
               .handle(
                   (reply, failure) -> failure == null ? "done" : describe(CallFailure.of(failure)));
-      StreamObserver<VmResponse> copy = second.deletion.get(1, TimeUnit.MINUTES);
+      await().atMost(Duration.ofMinutes(1)).until(second.deletion::isDone);
 
-      first.deletion.get(1, TimeUnit.MINUTES).onError(Status.FAILED_PRECONDITION.asException());
+      first.answer(one);
       await().during(Duration.ofMillis(100)).until(() -> !outcome.isDone());
-      if (other.equals("succeeds")) {
-        copy.onNext(VmResponse.getDefaultInstance());
-        copy.onCompleted();
-      } else if (other.equals("refuses")) {
-        copy.onError(Status.FAILED_PRECONDITION.asException());
-      }
+      second.answer(other);
 
       assertThat(outcome.get()).isEqualTo(expected);
     } finally {

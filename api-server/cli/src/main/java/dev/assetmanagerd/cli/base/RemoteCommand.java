@@ -154,7 +154,7 @@ public abstract class RemoteCommand extends PrintingCommand {
   }
 
   private CallFailedException explained(NodeClient client, CallFailedException failure) {
-    if (!REJECTIONS.contains(failure.code())) {
+    if (!REJECTIONS.contains(failure.code()) || failure.outcomeUnknown()) {
       return failure;
     }
     try (NodeClient brief = client.withNewDeadline(ADVICE_TIMEOUT)) {
@@ -178,10 +178,13 @@ public abstract class RemoteCommand extends PrintingCommand {
 
   /** Formats a failure as one line for standard error. */
   protected static String errorLine(CallFailedException failure) {
-    String advice =
-        "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
-    String message =
-        failure.getMessage() + (failure.reason() == ErrorReason.NEEDS_TLS ? advice : "");
+    String message = String.valueOf(failure.getMessage());
+    if (failure.reason() == ErrorReason.NEEDS_TLS) {
+      message +=
+          "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
+    } else if (failure.outcomeUnknown() && REJECTIONS.contains(failure.code())) {
+      message += "; another attempt got no answer, so the change may still be made";
+    }
     return "error: %s: %s"
         .formatted(failure.code().name().toLowerCase(Locale.ROOT), message.replace('\n', ' '));
   }
