@@ -52,7 +52,7 @@ class ErasureRulesTest {
 
   @Test
   void fileOfAForkThatIsNotRecoveredYetStays() {
-    forkTheOriginal();
+    fork(original, "fork");
 
     repeatErasure();
 
@@ -100,13 +100,52 @@ class ErasureRulesTest {
   void backupKeepsTheFileOfAForkThatIsNotRecoveredYet() {
     accept(restored, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
     accept(restored, BackupTestCommands.begin("backup"));
-    forkTheOriginal();
+    fork(original, "fork");
 
     repeatErasure();
     accept(restored, Commands.purge(FILE.getId()));
 
     assertThat(isFileCondemned()).isFalse();
     assertThat(isOrphan(FILE)).isFalse();
+  }
+
+  @Test
+  void backupKeepsTheTemplateThatTheErasureHasSpared() {
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+      accept(registry, BackupTestCommands.begin("backup"));
+      registry.wall += 60;
+      fork(registry, "first");
+      accept(registry, VmTestCommands.DELETE);
+      accept(registry, Commands.mark("a"));
+    }
+    fork(original, "second");
+
+    repeat(erase("first"));
+    accept(restored, Commands.purge(FILE.getId()));
+
+    assertThat(restored.database.<Boolean>read(view -> view.asset(FILE.getId()).isEmpty()))
+        .isTrue();
+    assertThat(isFileCondemned()).isFalse();
+    assertThat(isOrphan(FILE)).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+  void sharedFileGoesWhicheverErasureIsRepeatedFirst(boolean forkFirst, boolean forkInBackup) {
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+    fork(original, "fork");
+    if (forkInBackup) {
+      fork(restored, "fork");
+    }
+    accept(restored, BackupTestCommands.begin("backup"));
+    Erasure ofOrigin = erase("vm");
+    Erasure ofFork = erase("fork");
+
+    (forkFirst ? List.of(ofFork, ofOrigin) : List.of(ofOrigin, ofFork)).forEach(this::repeat);
+    accept(restored, Commands.purge(FILE.getId()));
+
+    assertThat(isOrphan(FILE)).isTrue();
   }
 
   @Test
@@ -162,26 +201,33 @@ class ErasureRulesTest {
     }
   }
 
-  private void forkTheOriginal() {
+  private static void fork(TestRegistry registry, String name) {
     accept(
-        original,
+        registry,
         pause(
-            "fork",
+            name,
             "",
             set ->
                 set.clearFiles()
                     .addMembers(ModelSets.member(FILE))
                     .getSnapshotBuilder()
-                    .setVm("fork")));
+                    .setVm(name)));
   }
 
   private void repeatErasure() {
+    repeat(erase("vm"));
+  }
+
+  private Erasure erase(String name) {
     accept(
         original,
         Command.newBuilder()
-            .setEraseVm(EraseVm.newBuilder().setName("vm").setBackend(FILE.getBackend()))
+            .setEraseVm(EraseVm.newBuilder().setName(name).setBackend(FILE.getBackend()))
             .build());
-    Erasure erasure = original.database.read(view -> view.erasures().lastOf("vm").orElseThrow());
+    return original.database.read(view -> view.erasures().lastOf(name).orElseThrow());
+  }
+
+  private void repeat(Erasure erasure) {
     accept(
         restored,
         Command.newBuilder()

@@ -25,6 +25,7 @@ import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.Erasure;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -105,12 +106,7 @@ final class ErasureHandler {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
-    // Files from before this time belong to the VM's template. Saves count too, because those of an
-    // imported VM predate its record.
-    long begin =
-        saves.stream()
-            .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
-            .reduce(vm.getCreatedAt(), Math::min);
+    long begin = beginOf(vms, name);
     boolean lasting = time.has(FormatFeature.LASTING_ERASURE);
     if (lasting) {
       // Erasing again also removes blobs that have reappeared in the store.
@@ -146,6 +142,31 @@ final class ErasureHandler {
     return erasure;
   }
 
+  /**
+   * Files from before this time belong to the VM's template. Saves count too, because those of an
+   * imported VM predate its record.
+   */
+  private long beginOf(VmRows vms, String name) {
+    return vms.snapshots().of(name).stream()
+        .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
+        .reduce(vms.get(name).getCreatedAt(), Math::min);
+  }
+
+  /** Returns the VM's former blobs that belong to its template. */
+  private List<String> inherited(String name, long begin, EntryContext time) {
+    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+    String older =
+        "SELECT 1 FROM assets INDEXED BY assets_by_location WHERE location = ? AND created_at < ? LIMIT 1";
+    return new ErasureRows(sql, time)
+        .former(name).stream()
+            .filter(
+                location ->
+                    sql.first(older, row -> true, location, begin).isPresent()
+                        || deleted.at(location).stream()
+                            .anyMatch(file -> file.record().getAsset().getCreatedAt() < begin))
+            .toList();
+  }
+
   private static boolean isRecent(String location, EntryContext time) {
     return BlobName.parse(location)
         .filter(BlobName::isUnique)
@@ -176,6 +197,10 @@ final class ErasureHandler {
               .setRevision(erasure.getRevision())
               .setDeletedRevision(erasure.getRevision()));
     }
+    boolean thorough = time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
+    long begin = covered ? beginOf(vms, name) : 0;
+    Set<String> spared = new HashSet<>(erasure.getKeptLocationsList());
+    spared.addAll(inherited(name, begin, time)); // before their deleted files are purged
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     Set<String> condemnedBefore =
         rows.former(name).stream()
@@ -190,12 +215,20 @@ final class ErasureHandler {
                     covered || erased.contains(AssetRows.find(sql, id).orElseThrow().getLocation()))
             .toList(),
         time);
-    erasure.getLocationsList().forEach(location -> eraseUnlessNeeded(backend, location, time));
-    if (covered && time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES)) {
-      Set<String> ofForks = Set.copyOf(erasure.getKeptLocationsList());
-      rows.former(name).stream()
-          .filter(location -> !erased.contains(location) && !ofForks.contains(location))
-          .forEach(location -> eraseUnlessNeeded(backend, location, time));
+    for (String location : erasure.getLocationsList()) {
+      if (!eraseUnlessNeeded(backend, location, time) && thorough) {
+        rows.addFormer(name, location); // for the erasure of the VM that still needs it
+      }
+    }
+    if (covered && thorough) {
+      // Backups and leases keep only the blobs that the original erasure has spared on purpose.
+      spared.addAll(inherited(name, begin, time));
+      for (String location : rows.former(name)) {
+        if (!erased.contains(location)
+            && (!spared.contains(location) || rows.isErasedByAnother(name, location))) {
+          eraseUnlessNeeded(backend, location, time);
+        }
+      }
     }
     // Blobs that the original erasure does not list may belong to a fork that is not recovered yet.
     // They are left to a sweep, which runs only after the recovery.

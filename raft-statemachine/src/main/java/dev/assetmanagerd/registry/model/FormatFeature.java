@@ -124,7 +124,7 @@ public enum FormatFeature {
   ERASURE_OF_OLDER_SAVES(10),
   /**
    * After a reapplied erasure, backups and leases do not keep the blobs of saves that the original
-   * erasure did not know.
+   * erasure did not know, nor those that the erasure of a fork lists.
    */
   ERASURE_OF_UNKNOWN_SAVES(10),
   /**

@@ -117,6 +117,22 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     return list("SELECT record FROM erasures WHERE name = ?", name);
   }
 
+  /**
+   * Whether another VM's erasure lists a blob that is still there. A recovery repeats erasures in
+   * any order, so that of a fork can come while its origin still needs the blob.
+   */
+  public boolean isErasedByAnother(String vm, String location) {
+    return sql
+        .list(
+            "SELECT vm FROM former_blobs WHERE location = ? AND vm <> ?",
+            row -> row.text(1),
+            location,
+            vm)
+        .stream()
+        .flatMap(other -> of(other).stream())
+        .anyMatch(erasure -> erasure.getLocationsList().contains(location));
+  }
+
   /** Whether a recovery record belongs to an erased VM. */
   public boolean covers(VmNote record) {
     return of(record.getName()).stream().anyMatch(erasure -> covers(erasure, record));
