@@ -2,35 +2,64 @@ package dev.assetmanagerd.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.io.MoreFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** The slow test classes of this module run at the same time in one JVM, unless they opt out. */
 class ConcurrentTestsTest {
   private static final Pattern CHANGES_THE_PROCESS =
-      Pattern.compile(
-          "System\\.(set\\w+|clearProperty|gc)\\(|addAppender|parallelStream"
-              + "|TinyFilesAreLarge|GuestFixture|new VmLife");
+      Pattern.compile("System\\.(set\\w+|clearProperty|gc)\\(|addAppender|parallelStream");
   private static final Pattern SLOW = Pattern.compile("@Tag\\(\"slow\"\\)|extends \\w+Fixture");
 
   @Test
   void slowTestsThatChangeTheWholeProcessAreTagged() throws IOException {
-    try (Stream<Path> files = Files.walk(Path.of("src/test/java"))) {
-      assertThat(files.filter(file -> file.toString().endsWith("Test.java")))
-          .isNotEmpty()
-          .allSatisfy(
-              file -> {
-                String source = Files.readString(file);
-                if (SLOW.matcher(source).find() && CHANGES_THE_PROCESS.matcher(source).find()) {
-                  assertThat(source.contains("@Tag(\"process-state\")"))
-                      .as("%s has the tag process-state", file)
-                      .isTrue();
-                }
-              });
+    Map<String, String> helpers = sources("app", "client", "common", "host", "node");
+    helpers.keySet().removeIf(name -> name.endsWith("Test"));
+    Pattern changes = orUsesHelperThatMatches(CHANGES_THE_PROCESS, helpers);
+
+    Map<String, String> tests = sources("app");
+    tests.keySet().removeIf(name -> !name.endsWith("Test"));
+    tests.values().removeIf(source -> !SLOW.matcher(source).find());
+    tests.values().removeIf(source -> !changes.matcher(source).find());
+    assertThat(tests).containsKey("DriveDamageTest"); // only its fixture changes the process
+
+    tests.values().removeIf(source -> source.contains("@Tag(\"process-state\")"));
+    assertThat(tests.keySet()).as("the tests that need the tag process-state").isEmpty();
+  }
+
+  private static Pattern orUsesHelperThatMatches(Pattern pattern, Map<String, String> helpers) {
+    List<String> matching =
+        helpers.keySet().stream()
+            .filter(name -> pattern.matcher(helpers.get(name)).find())
+            .toList();
+    if (matching.isEmpty()) {
+      return pattern;
     }
+    Map<String, String> others = new HashMap<>(helpers);
+    matching.forEach(others::remove);
+    return orUsesHelperThatMatches(
+        Pattern.compile(pattern + "|\\b(" + String.join("|", matching) + ")\\b"), others);
+  }
+
+  /** Returns the test sources of these modules by their class names. */
+  private static Map<String, String> sources(String... modules) throws IOException {
+    Map<String, String> sources = new HashMap<>();
+    for (String module : modules) {
+      for (Path file :
+          MoreFiles.fileTraverser().breadthFirst(Path.of("..", module, "src/test/java"))) {
+        if (Files.isRegularFile(file)) {
+          sources.merge(
+              MoreFiles.getNameWithoutExtension(file), Files.readString(file), String::concat);
+        }
+      }
+    }
+    return sources;
   }
 }
