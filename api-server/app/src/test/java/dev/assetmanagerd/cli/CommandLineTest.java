@@ -18,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class CommandLineTest {
@@ -290,16 +291,26 @@ class CommandLineTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void refusalSaysIfAnUnansweredAttemptMayStillSucceed(boolean unanswered) throws Exception {
+  @CsvSource({
+    "asset acquire nobody --by=vm, false, 4",
+    "asset acquire nobody --by=vm, true, 4",
+    "channel move os/stable k --if-revision=1, true, 5",
+    "vm undelete nobody -o json, true, 4"
+  })
+  void refusalSaysIfAnUnansweredAttemptMayStillSucceed(String line, boolean unanswered, int code)
+      throws Exception {
+    upload("k");
     try (CliFixture first = CliFixture.in(Files.createDirectory(directory.resolve("first")))) {
       first.loseLeader(unanswered);
-      String both = "--endpoint=127.0.0.1:%d,127.0.0.1:%d".formatted(first.port(), node.port());
+      String options =
+          " --idempotency-key=one --endpoint=127.0.0.1:%d,127.0.0.1:%d"
+              .formatted(first.port(), node.port());
 
-      CliRun ran = CliRun.of("asset", "acquire", "k", "--by=vm", "--idempotency-key=one", both);
+      CliRun ran = CliRun.of((line + options).split(" "));
 
-      assertThat(ran.exitCode()).as(ran.err()).isEqualTo(ExitCodes.NOT_FOUND);
-      assertThat(ran.err().contains("may still be made")).as(ran.err()).isEqualTo(unanswered);
+      assertThat(ran.exitCode()).as(ran.err()).isEqualTo(code);
+      assertThat(ran.err().contains("outcome is unknown")).as(ran.err()).isEqualTo(unanswered);
+      assertThat(ran.err().contains("\"outcome\":\"unknown\"")).isEqualTo(line.endsWith("json"));
     }
   }
 

@@ -82,7 +82,7 @@ public final class CallFailedException extends RuntimeException {
    * Returns this failure for a change whose earlier attempt got no answer. The cluster does not
    * remember refusals, so that attempt can still succeed.
    */
-  CallFailedException withUnknownOutcome() {
+  public CallFailedException withUnknownOutcome() {
     return new CallFailedException(code, info, true, String.valueOf(getMessage()));
   }
 

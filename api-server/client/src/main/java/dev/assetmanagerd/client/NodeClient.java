@@ -163,15 +163,17 @@ public final class NodeClient implements AutoCloseable {
    */
   public <T> T retry(Set<Status.Code> codes, Duration timeout, Duration pause, Supplier<T> calls) {
     Deadline giveUp = after(timeout).minimum(deadline);
+    boolean unknown = false;
     while (true) {
       try {
         return calls.get();
       } catch (CallFailedException e) {
         if (!codes.contains(e.code()) || giveUp.isExpired()) {
-          throw e;
+          throw unknown ? e.withUnknownOutcome() : e;
         }
+        unknown |= e.outcomeUnknown();
         preferAnother();
-        pause(pause, e.outcomeUnknown());
+        pause(pause, unknown);
       }
     }
   }

@@ -42,9 +42,11 @@ class ClientTest {
                         asked.add(client.lastEndpoint().host());
                         var code =
                             asked.size() < 3 ? Status.Code.UNAVAILABLE : Status.Code.NOT_FOUND;
-                        throw new CallFailedException(code, code.name());
+                        throw new CallFailedException(code, asked.size() == 1, code.name());
                       }))
-          .hasMessage("NOT_FOUND");
+          .hasMessage("NOT_FOUND")
+          .as("the first attempt may still succeed")
+          .matches(refusal -> ((CallFailedException) refusal).outcomeUnknown());
     }
     assertThat(asked).containsExactly("a.invalid", "b.invalid", "a.invalid");
   }

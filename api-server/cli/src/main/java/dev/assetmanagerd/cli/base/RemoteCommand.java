@@ -115,6 +115,9 @@ public abstract class RemoteCommand extends PrintingCommand {
       json.addProperty("reason", failure.info().getReason());
       json.addProperty("message", failure.getMessage());
       json.add("metadata", new Gson().toJsonTree(new TreeMap<>(failure.info().getMetadataMap())));
+      if (failure.outcomeUnknown()) {
+        json.addProperty("outcome", "unknown");
+      }
       err().println(json);
     }
   }
@@ -182,8 +185,10 @@ public abstract class RemoteCommand extends PrintingCommand {
     if (failure.reason() == ErrorReason.NEEDS_TLS) {
       message +=
           "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
-    } else if (failure.outcomeUnknown() && REJECTIONS.contains(failure.code())) {
-      message += "; another attempt got no answer, so the change may still be made";
+    } else if (failure.outcomeUnknown()
+        && ExitCodes.of(failure) != ExitCodes.OUTCOME_UNKNOWN
+        && !message.contains("outcome is unknown")) {
+      message += "; the outcome is unknown, so the change may still take effect";
     }
     return "error: %s: %s"
         .formatted(failure.code().name().toLowerCase(Locale.ROOT), message.replace('\n', ' '));

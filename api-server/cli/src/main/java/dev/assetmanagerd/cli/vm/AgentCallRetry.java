@@ -34,15 +34,18 @@ record AgentCallRetry(NodeClient client, Optional<Duration> timeout, PrintWriter
       Stopwatch idle = Stopwatch.createStarted();
       Set<String> said = new HashSet<>();
       boolean unknown = false;
+      boolean unanswered = false;
       while (true) {
         try {
           return call.apply(agent);
         } catch (CallFailedException e) {
           if (!isTemporary(e) || (said.isEmpty() && e.reason() == ErrorReason.NOT_CONNECTED)) {
-            throw e;
+            throw unanswered ? e.withUnknownOutcome() : e;
           }
           if (e.code() == Status.Code.DEADLINE_EXCEEDED) { // the agent is still working
             idle.reset().start();
+          } else {
+            unanswered |= e.outcomeUnknown();
           }
           unknown |= e.outcomeUnknown();
           String reason = TextTable.shown(String.valueOf(e.getMessage()));
