@@ -119,6 +119,19 @@ stage_slow() {
   ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
   rm -rf "$work/s3mock" # stops the server that the JVMs have shared
   touch "$work/built"
+  [[ ! -e $work/jars ]] || check_that_no_test_is_left_out
+}
+
+# After quick and slow, a test class has a report unless it belongs to another stage.
+check_that_no_test_is_left_out() {
+  local file class status=0 others="${short[*]} faults"
+  for file in $(git grep -LE "^@(Tag\(\"(${others// /|})\"|EnabledIf)" -- '*/src/test/java/*Test.java'); do
+    class=${file#*/src/test/java/}
+    class=${class%.java}
+    compgen -G "${file%%/src/test/*}/target/surefire-reports/TEST-${class//\//.}*.xml" >/dev/null ||
+      { echo "no stage runs $file"; status=1; }
+  done
+  return $status
 }
 
 stage_package() {
