@@ -11,6 +11,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
+import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
@@ -24,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** One registry erases a VM. The other was restored from before that, and repeats the erasure. */
 class ErasureRulesTest {
-  private static final Asset FILE = Commands.asset("a.file");
+  private static final Asset FILE = withUniqueLocation("a.file", 1);
 
   @AutoClose private TestRegistry original;
   @AutoClose private TestRegistry restored;
@@ -35,7 +36,7 @@ class ErasureRulesTest {
     restored = new TestRegistry(directory.resolve("restored"));
     for (TestRegistry registry : List.of(original, restored)) {
       accept(registry, Commands.raiseFormatLevel(FormatFeature.LASTING_ERASURE.level()));
-      accept(registry, pause("a", "", set -> {}));
+      accept(registry, save("a", "", FILE));
     }
   }
 
@@ -78,9 +79,9 @@ class ErasureRulesTest {
   @ParameterizedTest
   @CsvSource({"10, backup, true", "10, lease, true", "9, backup, false", "9, lease, false"})
   void saveThatTheErasureDidNotKnowIsLeftToASweep(int level, String holder, boolean orphan) {
-    Asset file = Commands.asset("b.file");
+    Asset file = withUniqueLocation("b.file", 2);
     accept(restored, Commands.raiseFormatLevel(level));
-    accept(restored, pause("b", "a", set -> {}));
+    accept(restored, save("b", "a", file));
     accept(
         restored,
         holder.equals("backup")
@@ -128,6 +129,27 @@ class ErasureRulesTest {
         .isTrue();
     assertThat(isFileCondemned()).isFalse();
     assertThat(isOrphan(FILE)).isFalse();
+  }
+
+  @Test
+  void backupKeepsUnlistedBlobsThatImagesOrTemplatesCanShare() {
+    Asset manifest = withUniqueLocation("b", 2);
+    Asset likeAnImage = Commands.asset("b.file");
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+    accept(
+        restored,
+        pause(
+            "b",
+            "a",
+            set -> set.getSetBuilder().getAssetBuilder().setLocation(manifest.getLocation())));
+    accept(restored, BackupTestCommands.begin("backup"));
+    accept(original, pause("c", "a", set -> {}));
+
+    repeatErasure();
+    accept(restored, Commands.purge("b", "b.file"));
+
+    assertThat(kept()).isEmpty();
+    assertThat(List.of(manifest, likeAnImage)).noneMatch(this::isOrphan);
   }
 
   @ParameterizedTest
@@ -199,6 +221,19 @@ class ErasureRulesTest {
       assertThat(note.getFormerLocationsList())
           .containsExactlyInAnyOrder(FILE.getLocation(), Commands.asset("a").getLocation());
     }
+  }
+
+  private static Asset withUniqueLocation(String id, int number) {
+    Asset file = Commands.asset(id);
+    BlobName name = new BlobName(file.getChecksum(), BlobName.FIRST_UNIQUE + number);
+    return file.toBuilder().setLocation(name.location()).build();
+  }
+
+  private static Command save(String id, String parent, Asset file) {
+    return pause(
+        id,
+        parent,
+        set -> set.getFilesBuilder(0).getAssetBuilder().setLocation(file.getLocation()));
   }
 
   private static void fork(TestRegistry registry, String name) {

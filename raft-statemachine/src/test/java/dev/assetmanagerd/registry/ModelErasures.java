@@ -1,7 +1,5 @@
 package dev.assetmanagerd.registry;
 
-import com.google.common.collect.Sets;
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.RecoverErasure;
@@ -14,8 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The erasures of the {@link ModelManagedVm}, and of other VMs with its name. */
 final class ModelErasures {
@@ -111,25 +107,11 @@ final class ModelErasures {
         vm.changed();
       }
     }
-    long begin =
-        model.vms.of(ModelManagedVm.NAME).stream()
-            .mapToLong(id -> model.assets.existing(id).getCreatedAt())
-            .reduce(vm.state.getCreatedAt(), Math::min);
-    Set<String> inherited =
-        Stream.concat(
-                model.assets.byId.values().stream().map(Asset.Builder::build),
-                model.deleted.entries.values().stream().map(ModelDeleted.Entry::asset))
-            .filter(asset -> asset.getCreatedAt() < begin)
-            .map(Asset::getLocation)
-            .collect(Collectors.toSet());
     Set<String> condemnedBefore = Set.copyOf(model.assets.blobs.condemned);
     for (String id : model.vms.of(ModelManagedVm.NAME)) {
       if (covered || (!model.vms.keeps(id) && erasure.getLocationsList().contains(location(id)))) {
         delete(id);
       }
-    }
-    if (covered) {
-      Sets.difference(formerBlobs, inherited).forEach(this::eraseBlob);
     }
     // A fork that is not recovered yet may need the blobs that the erasure does not list.
     model.assets.blobs.condemned.retainAll(condemnedBefore);

@@ -19,12 +19,14 @@ import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.Erasure;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -152,19 +154,35 @@ final class ErasureHandler {
         .reduce(vms.get(name).getCreatedAt(), Math::min);
   }
 
-  /** Returns the VM's former blobs that belong to its template. */
-  private List<String> inherited(String name, long begin, EntryContext time) {
-    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
-    String older =
-        "SELECT 1 FROM assets INDEXED BY assets_by_location WHERE location = ? AND created_at < ? LIMIT 1";
-    return new ErasureRows(sql, time)
-        .former(name).stream()
-            .filter(
-                location ->
-                    sql.first(older, row -> true, location, begin).isPresent()
-                        || deleted.at(location).stream()
-                            .anyMatch(file -> file.record().getAsset().getCreatedAt() < begin))
-            .toList();
+  /**
+   * Returns the blobs that certainly hold what the VM's guest wrote. Any other blob may belong to a
+   * template or an image that a backup needs.
+   */
+  private Set<String> ownBlobs(VmRows vms, String name, EntryContext time) {
+    long begin = beginOf(vms, name);
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    Set<String> locations = new HashSet<>(new ErasureRows(sql, time).former(name));
+    for (String save : vms.snapshots().of(name)) {
+      sets.members(AssetRows.find(sql, save).orElseThrow())
+          .forEach(file -> locations.add(file.getLocation()));
+    }
+    locations.removeIf(location -> BlobName.parse(location).filter(BlobName::isUnique).isEmpty());
+    locations.removeIf(location -> !hasOnlySaveFilesSince(location, begin, time));
+    return locations;
+  }
+
+  private boolean hasOnlySaveFilesSince(String location, long begin, EntryContext time) {
+    List<Asset> users = new ArrayList<>();
+    sql.list(
+            "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?",
+            row -> row.text(1),
+            location)
+        .forEach(id -> users.add(AssetRows.find(sql, id).orElseThrow().build()));
+    new DeletedAssetRows(sql, time)
+        .at(location)
+        .forEach(file -> users.add(file.record().getAsset()));
+    return !users.isEmpty()
+        && users.stream().allMatch(file -> isSecret(file) && file.getCreatedAt() >= begin);
   }
 
   private static boolean isRecent(String location, EntryContext time) {
@@ -198,9 +216,7 @@ final class ErasureHandler {
               .setDeletedRevision(erasure.getRevision()));
     }
     boolean thorough = time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
-    long begin = covered ? beginOf(vms, name) : 0;
-    Set<String> spared = new HashSet<>(erasure.getKeptLocationsList());
-    spared.addAll(inherited(name, begin, time)); // before their deleted files are purged
+    Set<String> own = covered && thorough ? ownBlobs(vms, name, time) : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     Set<String> condemnedBefore =
         rows.former(name).stream()
@@ -221,11 +237,11 @@ final class ErasureHandler {
       }
     }
     if (covered && thorough) {
-      // Backups and leases keep only the blobs that the original erasure has spared on purpose.
-      spared.addAll(inherited(name, begin, time));
+      // The original erasure may not have known all saves. Backups and leases must not keep those.
+      Set<String> ofForks = Set.copyOf(erasure.getKeptLocationsList());
       for (String location : rows.former(name)) {
-        if (!erased.contains(location)
-            && (!spared.contains(location) || rows.isErasedByAnother(name, location))) {
+        boolean unknown = own.contains(location) && !ofForks.contains(location);
+        if (!erased.contains(location) && (unknown || rows.isErasedByAnother(name, location))) {
           eraseUnlessNeeded(backend, location, time);
         }
       }
