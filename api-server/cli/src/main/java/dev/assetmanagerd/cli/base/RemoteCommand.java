@@ -36,6 +36,8 @@ public abstract class RemoteCommand extends PrintingCommand {
           Status.Code.ALREADY_EXISTS,
           Status.Code.PERMISSION_DENIED,
           Status.Code.FAILED_PRECONDITION);
+  private static final Set<Status.Code> UNANSWERED =
+      Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.CANCELLED);
 
   @Option(
       names = "--endpoint",
@@ -186,7 +188,7 @@ public abstract class RemoteCommand extends PrintingCommand {
       message +=
           "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
     } else if (failure.outcomeUnknown()
-        && ExitCodes.of(failure) != ExitCodes.OUTCOME_UNKNOWN
+        && !UNANSWERED.contains(failure.code())
         && !message.contains("outcome is unknown")) {
       message += "; the outcome is unknown, so the change may still take effect";
     }
