@@ -15,6 +15,7 @@ import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -132,6 +133,48 @@ class ErasureRulesTest {
   }
 
   @Test
+  void saveOfAnEarlierVmWithTheSameNameDoesNotMakeATemplateTheVmsOwn() {
+    Asset file = withUniqueLocation("template.file", 2);
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+      accept(registry, VmTestCommands.DELETE);
+      registry.wall += 60;
+      Command.Builder template = save("template", "", file).toBuilder();
+      template.getRegisterSetBuilder().getSnapshotBuilder().clearVm();
+      accept(registry, template.build());
+      accept(registry, BackupTestCommands.begin("backup"));
+      registry.wall += 60;
+      fork(registry, "vm", file);
+      accept(registry, Commands.mark("template"));
+    }
+    accept(original, Commands.mark("a"));
+    fork(original, "second", file);
+
+    repeatErasure();
+    accept(restored, Commands.purge(file.getId()));
+
+    assertThat(restored.database.<Boolean>read(view -> view.asset(file.getId()).isEmpty()))
+        .isTrue();
+    assertThat(isOrphan(file)).isFalse();
+  }
+
+  @Test
+  void erasureWithATruncatedListOfSharedBlobsTakesNothingFromBackups() {
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
+    accept(restored, BackupTestCommands.begin("backup"));
+    fork(original, "fork");
+
+    repeat(
+        erase("vm").toBuilder()
+            .clearKeptLocations()
+            .addAllKeptLocations(Collections.nCopies(1000, "another blob"))
+            .build());
+    accept(restored, Commands.purge(FILE.getId()));
+
+    assertThat(isOrphan(FILE)).isFalse();
+  }
+
+  @Test
   void backupKeepsUnlistedBlobsThatImagesOrTemplatesCanShare() {
     Asset manifest = withUniqueLocation("b", 2);
     Asset likeAnImage = Commands.asset("b.file");
@@ -237,6 +280,10 @@ class ErasureRulesTest {
   }
 
   private static void fork(TestRegistry registry, String name) {
+    fork(registry, name, FILE);
+  }
+
+  private static void fork(TestRegistry registry, String name, Asset file) {
     accept(
         registry,
         pause(
@@ -244,7 +291,7 @@ class ErasureRulesTest {
             "",
             set ->
                 set.clearFiles()
-                    .addMembers(ModelSets.member(FILE))
+                    .addMembers(ModelSets.member(file))
                     .getSnapshotBuilder()
                     .setVm(name)));
   }

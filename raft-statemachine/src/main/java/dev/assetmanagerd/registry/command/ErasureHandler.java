@@ -53,6 +53,9 @@ final class ErasureHandler {
   /** How long a host may use a presigned upload request. */
   private static final long UPLOAD_SECONDS = 600;
 
+  /** The store's record of an erasure lists at most this many of the blobs that forks need. */
+  private static final int MAX_KEPT_IN_STORE = 1000;
+
   private final Sql sql;
   private final VmHandler vmHandler;
   private final DeletionHandler deletions;
@@ -108,7 +111,12 @@ final class ErasureHandler {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
-    long begin = beginOf(vms, name);
+    // Files from before this time belong to the VM's template. Saves count too, because those of an
+    // imported VM predate its record.
+    long begin =
+        saves.stream()
+            .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
+            .reduce(vm.getCreatedAt(), Math::min);
     boolean lasting = time.has(FormatFeature.LASTING_ERASURE);
     if (lasting) {
       // Erasing again also removes blobs that have reappeared in the store.
@@ -145,21 +153,12 @@ final class ErasureHandler {
   }
 
   /**
-   * Files from before this time belong to the VM's template. Saves count too, because those of an
-   * imported VM predate its record.
-   */
-  private long beginOf(VmRows vms, String name) {
-    return vms.snapshots().of(name).stream()
-        .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
-        .reduce(vms.get(name).getCreatedAt(), Math::min);
-  }
-
-  /**
    * Returns the blobs that certainly hold what the VM's guest wrote. Any other blob may belong to a
    * template or an image that a backup needs.
    */
   private Set<String> ownBlobs(VmRows vms, String name, EntryContext time) {
-    long begin = beginOf(vms, name);
+    // Older saves may be those of an earlier VM with this name, and say nothing about this one.
+    long begin = vms.get(name).getCreatedAt();
     SetRows sets = new SetRows(sql, time.formatLevel());
     Set<String> locations = new HashSet<>(new ErasureRows(sql, time).former(name));
     for (String save : vms.snapshots().of(name)) {
@@ -216,7 +215,8 @@ final class ErasureHandler {
               .setDeletedRevision(erasure.getRevision()));
     }
     boolean thorough = time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
-    Set<String> own = covered && thorough ? ownBlobs(vms, name, time) : Set.of();
+    boolean listsAllKept = erasure.getKeptLocationsCount() < MAX_KEPT_IN_STORE;
+    Set<String> own = covered && thorough && listsAllKept ? ownBlobs(vms, name, time) : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     Set<String> condemnedBefore =
         rows.former(name).stream()

@@ -122,14 +122,12 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
    * any order, so that of a fork can come while its origin still needs the blob.
    */
   public boolean isErasedByAnother(String vm, String location) {
-    return sql
-        .list(
-            "SELECT vm FROM former_blobs WHERE location = ? AND vm <> ?",
-            row -> row.text(1),
+    // Thousands of VMs can share a template's blob, so SQLite searches their records first.
+    return list(
+            "SELECT record FROM former_blobs CROSS JOIN erasures ON name = vm WHERE location = ?1 AND vm <> ?2 AND instr(record, CAST(?1 AS BLOB))",
             location,
             vm)
         .stream()
-        .flatMap(other -> of(other).stream())
         .anyMatch(erasure -> erasure.getLocationsList().contains(location));
   }
 
