@@ -187,9 +187,7 @@ public abstract class RemoteCommand extends PrintingCommand {
     if (failure.reason() == ErrorReason.NEEDS_TLS) {
       message +=
           "; use --tls-ca with --tls-cert and --tls-key or with --token-file, or use --spiffe-socket";
-    } else if (failure.outcomeUnknown()
-        && !UNANSWERED.contains(failure.code())
-        && !message.contains("outcome is unknown")) {
+    } else if (failure.outcomeUnknown() && !UNANSWERED.contains(failure.code())) {
       message += "; the outcome is unknown, so the change may still take effect";
     }
     return "error: %s: %s"
