@@ -305,11 +305,18 @@ final class TraceTest {
             () -> receiver.trace(traceId),
             spans ->
                 spans.stream().anyMatch(span -> span.parentId().equals(CLIENT_SPAN))
+                    && spans.stream().allMatch(span -> hasParent(span, spans))
                     && spans.stream()
                         .anyMatch(
                             span ->
                                 span.node().equals(leader.id())
                                     && span.span().getName().equals(servedByIt)));
+  }
+
+  /** A span can end, and so arrive, after its parent and its children. */
+  private static boolean hasParent(Received span, List<Received> trace) {
+    return span.parentId().equals(CLIENT_SPAN)
+        || trace.stream().anyMatch(other -> other.id().equals(span.parentId()));
   }
 
   private static Received only(List<Received> trace, String node, String name) {
