@@ -29,7 +29,7 @@ final class SelfCheckingGuest implements AutoCloseable {
       """
       exec qemu-system-x86_64 -m 128 -no-reboot -nodefaults -display none -serial stdio -qmp "unix:$1,server=on,wait=off" \
         -machine pc,memory-backend=m -object "memory-backend-file,id=m,size=128M,mem-path=$0,share=on" \
-        -kernel vmlinux -initrd initrd -append 'console=ttyS0 quiet panic=-1' \
+        -kernel vmlinux -initrd initrd -append 'console=ttyS0 quiet no_timer_check panic=-1' \
         -drive file=rootfs.ext4,format=raw,if=virtio,readonly=on \
         -drive file=disk,format=raw,if=virtio,discard=unmap,detect-zeroes=unmap $2
       """;

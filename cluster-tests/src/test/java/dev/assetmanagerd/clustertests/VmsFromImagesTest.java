@@ -153,7 +153,7 @@ final class VmsFromImagesTest {
         """
         cd home/.dev/a1/jails/%s
         timeout 180 qemu-system-x86_64 -accel tcg -m 256 -nographic -no-reboot -nic none -kernel vmlinux \
-          -append 'console=ttyS0 quiet root=/dev/nvme0n1 rw rootwait panic=-1' \
+          -append 'console=ttyS0 quiet no_timer_check root=/dev/nvme0n1 rw rootwait panic=-1' \
           -drive file=rootfs.ext4,format=raw,if=none,id=d -device nvme,drive=d,serial=1
         """
             .formatted(vm));
@@ -172,7 +172,11 @@ final class VmsFromImagesTest {
         "docker() { [ $1 = pull ] || skopeo copy -q --insecure-policy --src-tls-verify=false docker://$registry/library/$2 docker-archive:$4:$2:latest; }\n"
             + here(steps.get(0).commands()));
     follow(steps.get(1));
-    follow(steps.get(2));
+    follow(
+        new Guide.Step(
+            "trap '[ $? = 0 ] || cat .dev/a1/jails/nginx/{console,qemu.log}' EXIT\n"
+                + steps.get(2).commands(),
+            steps.get(2).shown()));
     String output =
         run(
             here(steps.get(3).commands().split("\n", 2)[0])
@@ -213,7 +217,7 @@ final class VmsFromImagesTest {
         probe(
             "scratch",
             "-nic none -drive file=rootfs.ext4,format=raw,if=none,id=d -device nvme,drive=d,serial=1"
-                + " -append 'console=ttyS0 quiet panic=-1 root=/dev/nvme0n1 rootwait init=/usr/bin/metald-init'");
+                + " -append 'console=ttyS0 quiet no_timer_check panic=-1 root=/dev/nvme0n1 rootwait init=/usr/bin/metald-init'");
 
     assertThat(found)
         .isEqualTo(
@@ -237,7 +241,7 @@ final class VmsFromImagesTest {
         probe(
             "member",
             "-initrd initrd -nic user,model=virtio-net-pci -drive file=rootfs.ext4,format=raw,if=virtio,readonly=on"
-                + " -append 'console=ttyS0 quiet panic=-1 ip=dhcp workdir=/app env.LINES=\"just one\"'");
+                + " -append 'console=ttyS0 quiet no_timer_check panic=-1 ip=dhcp workdir=/app env.LINES=\"just one\"'");
 
     assertThat(found.toString())
         .contains(
@@ -566,7 +570,7 @@ final class VmsFromImagesTest {
                 """
         cd home/.dev/a2/jails/one
         timeout 120 qemu-system-x86_64 -m 256 -nographic -no-reboot -nic none -kernel vmlinux -snapshot \
-          -append 'console=ttyS0 quiet panic=-1 root=/dev/nvme0n2 ro rootwait' -device nvme,serial=1 \
+          -append 'console=ttyS0 quiet no_timer_check panic=-1 root=/dev/nvme0n2 ro rootwait' -device nvme,serial=1 \
           -drive file=disk,format=raw,if=none,id=a -device nvme-ns,drive=a \
           -drive file=rootfs.ext4,format=raw,if=none,id=b -device nvme-ns,drive=b
         """))
