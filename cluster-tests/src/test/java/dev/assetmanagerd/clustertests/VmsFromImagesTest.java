@@ -28,6 +28,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * From a real registry to a VM that boots, with the shipped launcher's "dev" as the user nobody.
@@ -188,6 +190,31 @@ final class VmsFromImagesTest {
         .as("the nodes' mke2fs.conf has no effect")
         .contains("metadata_csum")
         .doesNotContain("inline_data");
+  }
+
+  /** nginx refuses its "listen localhost:81" if that name has the same address twice. */
+  @ParameterizedTest
+  @ValueSource(strings = {"ipv6.disable=0", "ipv6.disable=1"})
+  @Order(2)
+  void localhostHasNoAddressTwiceWhileTheNetworkDeviceLacksIpv6(String parameter) throws Exception {
+    String console =
+        run(
+            """
+            parameter=%s && vm=$PWD/home/.dev/a1/jails/$parameter
+            assetmanagerd asset prepare kernel initrd nginx/stable --file-name initrd=initrd --shared rootfs.ext4 --empty disk=1GiB \
+              --target $vm --endpoint $agent --command sh -c 'getent ahosts localhost; nginx -t'
+            cd $vm
+            # A device gets its IPv6 address only after its link has come up.
+            printf 'set_link n off\\ncont\\n' |
+              timeout 150 qemu-system-x86_64 -S -m 256 -no-reboot -display none -serial file:console -monitor stdio -kernel vmlinux -initrd initrd \
+                -nic user,id=n,restrict=on,model=virtio-net-pci $(printf -- ' -drive file=%%s,format=raw,if=virtio' rootfs.ext4,readonly=on disk *.img) \
+                -append "console=ttyS0 quiet no_timer_check panic=-1 ip=10.0.2.15::10.0.2.2:255.255.255.0 $parameter" >/dev/null
+            cat console
+            """
+                .formatted(parameter));
+
+    assertThat(console).contains("test is successful").containsOnlyOnce("127.0.0.1       STREAM");
+    assertThat(console.contains("::1             STREAM")).isEqualTo(parameter.endsWith("0"));
   }
 
   /** Boots an image of the probe, presses Ctrl-Alt-Del after its report, and returns that. */

@@ -2,7 +2,7 @@
 # shellcheck shell=dash disable=SC2154 # "program", the settings, the kernel and udhcpc set variables
 # shellcheck disable=SC2016 # it does not know that "bb awk" is awk
 # Runs the program of a container image as "docker run" would, prints its exit status, and ends the VM.
-# If you change this file, raise ImageBuild.VERSION, and check Busybox.APPLETS.
+# If you change this file, raise ImageBuild.VERSION, and check BusyboxFinder.APPLETS.
 set -f
 home=/.assetmanagerd
 busybox=$home/busybox
@@ -189,6 +189,9 @@ overlay_root() {
 
 set_address() { # DEVICE ADDRESS NETMASK GATEWAY NAMESERVER...
   bb ifconfig "$1" "$2" ${3:+netmask "$3"} up || return
+  # While a machine has only IPv4 addresses, glibc turns the ::1 of /etc/hosts into a second 127.0.0.1. The device gets
+  # its own IPv6 address up to a second later.
+  bb ip addr add fe80::1/128 dev lo 2>/dev/null
   if [ -n "$4" ]; then
     bb ip route replace "$4" dev "$1" && bb ip route replace default via "$4" dev "$1" || return
   fi
@@ -198,7 +201,7 @@ set_address() { # DEVICE ADDRESS NETMASK GATEWAY NAMESERVER...
 
 # Reads ip= as the kernel documents it, because the kernels of distributions ignore it.
 configure_network() {
-  local address gateway netmask name device method dns0 dns1 file
+  local address gateway netmask name device method dns0 dns1 file no_ipv6=
   IFS=: read -r address _ gateway netmask name device method dns0 dns1 _ <<END
 $(parameters ip=)
 END
@@ -220,12 +223,14 @@ END
   [ "$name" != '(none)' ] || name=localhost
   echo "$name" >/proc/sys/kernel/hostname
   echo "$name" >$state/hostname
-  # nginx refuses to listen on a name that has one address twice.
+  # nginx refuses to listen on a name that has one address twice. Without IPv6, ::1 would cause that; see set_address.
+  bb grep -qs '^0*1 ' /proc/net/if_inet6 || no_ipv6=1
   {
     printf '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n'
     [ "$name" = localhost ] || echo "${address:-127.0.1.1} $name"
     bb cat /etc/hosts
-  } | bb awk '{ sub(/[#\r].*/, ""); names = ""; for (i = 2; i <= NF; i++) if (!seen[$1, $i]++) names = names " " $i }
+  } | bb awk -v no_ipv6="$no_ipv6" 'no_ipv6 && $1 == "::1" { next }
+    { sub(/[#\r].*/, ""); names = ""; for (i = 2; i <= NF; i++) if (!seen[$1, $i]++) names = names " " $i }
     names != "" { print $1 names }' >$state/hosts
   for file in hosts hostname resolv.conf; do bb mount -o bind $state/$file /etc/$file; done
   # Docker lets every user listen on port 80, and ping.

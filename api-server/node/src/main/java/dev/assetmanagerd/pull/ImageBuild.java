@@ -47,7 +47,7 @@ final class ImageBuild {
   private static final Logger log = LoggerFactory.getLogger(ImageBuild.class);
 
   /** Raise it whenever the same image and options give other bytes. */
-  static final int VERSION = 5;
+  static final int VERSION = 6;
 
   static final String NO_OVERLAY = "none";
 
