@@ -75,6 +75,10 @@ public final class PowerLossDisk implements AutoCloseable {
         off.run();
       } finally {
         run("umount", mountPoint.toString());
+        // Mount namespaces that were made meanwhile keep the dead file system, and "mount" would
+        // return it. Removing the directory unmounts it in all of them.
+        run("rmdir", mountPoint.toString());
+        run("mkdir", mountPoint.toString());
         mount();
       }
     } finally {

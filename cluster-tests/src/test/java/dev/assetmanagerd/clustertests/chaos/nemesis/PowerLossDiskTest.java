@@ -48,6 +48,24 @@ final class PowerLossDiskTest {
   }
 
   @Test
+  void powerIsRestoredAlthoughAnotherMountNamespaceHasCopiedTheMount() throws Exception {
+    Path mountPoint = directory.resolve("disk");
+    try (PowerLossDisk disk = PowerLossDisk.mount(directory, mountPoint)) {
+      Process other = new ProcessBuilder("unshare", "--mount", "sh", "-c", "echo; cat").start();
+      try {
+        assertThat(other.getInputStream().read()).isEqualTo('\n');
+        run("sh", "-c", "echo flushed >$0 && sync $0", mountPoint.resolve("file").toString());
+
+        disk.lose(() -> {});
+
+        assertThat(mountPoint.resolve("file")).hasContent("flushed");
+      } finally {
+        other.destroy();
+      }
+    }
+  }
+
+  @Test
   void failedMountLeavesNothingBehind() {
     Path missing = directory.resolve("missing");
     assertThatThrownBy(() -> PowerLossDisk.mount(missing, directory.resolve("disk")))
