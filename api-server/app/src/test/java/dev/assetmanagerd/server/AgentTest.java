@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.base.Splitter;
@@ -101,6 +102,15 @@ class AgentTest {
         .contains("invalid_argument", "BadRequest");
     assertThat(agent.api.call("assetmanagerd.node.v1.NodeService/Propose", "{}").statusCode())
         .isIn(404, 501);
+  }
+
+  @Test
+  void agentWhoseDirectoryIsAFileSaysSo() throws Exception {
+    Path file = Files.createFile(directory.resolve("file"));
+    TestAgent agent = agent("mistaken").set("AGENT_DIR", file.toString());
+
+    assertThatThrownBy(agent::start)
+        .hasMessageContaining("AGENT_DIR: " + file + " is not a directory");
   }
 
   @Test

@@ -51,6 +51,7 @@ import dev.assetmanagerd.telemetry.CallLog;
 import dev.assetmanagerd.telemetry.CallMetrics;
 import dev.assetmanagerd.telemetry.Metrics;
 import dev.assetmanagerd.telemetry.Tracing;
+import dev.assetmanagerd.text.FileText;
 import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.ServerInterceptor;
@@ -61,6 +62,7 @@ import io.grpc.stub.MetadataUtils;
 import io.netty.channel.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -224,8 +226,11 @@ public final class AgentServer implements DaemonCommand.Running {
       parts.add(
           LockFile.tryIn(directory)
               .orElseThrow(() -> new StartException("AGENT_DIR: another agent uses " + directory)));
+    } catch (FileAlreadyExistsException e) {
+      throw new StartException(
+          "AGENT_DIR: " + e.getFile() + " is not a directory, or its disk has failed", e);
     } catch (IOException e) {
-      throw new StartException("AGENT_DIR: " + e, e);
+      throw new StartException("AGENT_DIR: " + FileText.describe(e), e);
     }
   }
 
