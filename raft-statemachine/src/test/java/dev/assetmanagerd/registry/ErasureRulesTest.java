@@ -5,6 +5,7 @@ import static dev.assetmanagerd.registry.VmTestCommands.pause;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -48,7 +49,7 @@ class ErasureRulesTest {
     repeatErasure();
 
     assertThat(kept()).isEmpty();
-    assertThat(isFileCondemned()).isTrue();
+    assertThat(isCondemned(FILE)).isTrue();
     assertThat(restored.rejection(UNDELETE).getMessage()).contains("was erased");
   }
 
@@ -59,7 +60,38 @@ class ErasureRulesTest {
     repeatErasure();
 
     assertThat(kept()).isEmpty();
-    assertThat(isFileCondemned()).isFalse();
+    assertThat(isCondemned(FILE)).isFalse();
+  }
+
+  /** An image or a fork that the restored registry does not know can have the same blob. */
+  @ParameterizedTest
+  @CsvSource({
+    "10, ASSET_TYPE_SET_FILE, false",
+    "10, ASSET_TYPE_SNAPSHOT_FILE, false",
+    "9, ASSET_TYPE_SET_FILE, true"
+  })
+  void blobThatTheErasureDoesNotListIsNotDeleted(int level, AssetType type, boolean condemned) {
+    Asset file = Commands.asset("b.file");
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(level));
+      Command.Builder image =
+          pause("image", "", set -> set.getFilesBuilder(0).setAsset(file.toBuilder().setType(type)))
+              .toBuilder();
+      if (type == AssetType.ASSET_TYPE_SET_FILE) {
+        image.getRegisterSetBuilder().clearSnapshot().clearAncestors();
+      } else {
+        image.getRegisterSetBuilder().getSnapshotBuilder().clearVm();
+      }
+      accept(registry, image.build());
+      accept(registry, pause("b", "a", set -> set.clearFiles().addMembers(ModelSets.member(file))));
+      accept(registry, Commands.mark("image"));
+    }
+    fork(original, "fork", file);
+
+    repeatErasure();
+
+    assertThat(kept()).isEmpty();
+    assertThat(isCondemned(file)).isEqualTo(condemned);
   }
 
   @ParameterizedTest
@@ -107,7 +139,7 @@ class ErasureRulesTest {
     repeatErasure();
     accept(restored, Commands.purge(FILE.getId()));
 
-    assertThat(isFileCondemned()).isFalse();
+    assertThat(isCondemned(FILE)).isFalse();
     assertThat(isOrphan(FILE)).isFalse();
   }
 
@@ -128,7 +160,7 @@ class ErasureRulesTest {
 
     assertThat(restored.database.<Boolean>read(view -> view.asset(FILE.getId()).isEmpty()))
         .isTrue();
-    assertThat(isFileCondemned()).isFalse();
+    assertThat(isCondemned(FILE)).isFalse();
     assertThat(isOrphan(FILE)).isFalse();
   }
 
@@ -221,7 +253,7 @@ class ErasureRulesTest {
     repeatErasure();
 
     assertThat(kept()).containsExactly("later");
-    assertThat(isFileCondemned()).isTrue();
+    assertThat(isCondemned(FILE)).isTrue();
   }
 
   @Test
@@ -332,8 +364,8 @@ class ErasureRulesTest {
             !view.blobs().unreferenced(file.getBackend(), List.of(file.getLocation())).isEmpty());
   }
 
-  private boolean isFileCondemned() {
+  private boolean isCondemned(Asset file) {
     return restored.database.read(
-        view -> view.blobs().isCondemned(FILE.getBackend(), FILE.getLocation()));
+        view -> view.blobs().isCondemned(file.getBackend(), file.getLocation()));
   }
 }

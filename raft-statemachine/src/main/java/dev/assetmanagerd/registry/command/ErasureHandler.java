@@ -31,6 +31,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Erases VMs. Their blobs are deleted regardless of backups and undelete periods. */
 final class ErasureHandler {
@@ -159,15 +160,21 @@ final class ErasureHandler {
   private Set<String> ownBlobs(VmRows vms, String name, EntryContext time) {
     // Older saves may be those of an earlier VM with this name, and say nothing about this one.
     long begin = vms.get(name).getCreatedAt();
-    SetRows sets = new SetRows(sql, time.formatLevel());
     Set<String> locations = new HashSet<>(new ErasureRows(sql, time).former(name));
-    for (String save : vms.snapshots().of(name)) {
-      sets.members(AssetRows.find(sql, save).orElseThrow())
-          .forEach(file -> locations.add(file.getLocation()));
-    }
+    locations.addAll(blobsOfMembers(vms, name, time));
     locations.removeIf(location -> BlobName.parse(location).filter(BlobName::isUnique).isEmpty());
     locations.removeIf(location -> !hasOnlySaveFilesSince(location, begin, time));
     return locations;
+  }
+
+  /** Returns the blobs of all members of the VM's saves, including the files of its image. */
+  private List<String> blobsOfMembers(VmRows vms, String name, EntryContext time) {
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    return vms.snapshots().of(name).stream()
+        .flatMap(save -> sets.members(AssetRows.find(sql, save).orElseThrow()).stream())
+        .map(Asset::getLocation)
+        .distinct()
+        .toList();
   }
 
   private boolean hasOnlySaveFilesSince(String location, long begin, EntryContext time) {
@@ -218,8 +225,9 @@ final class ErasureHandler {
     boolean listsAllKept = erasure.getKeptLocationsCount() < MAX_KEPT_IN_STORE;
     Set<String> own = covered && thorough && listsAllKept ? ownBlobs(vms, name, time) : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
+    List<String> members = thorough ? blobsOfMembers(vms, name, time) : List.of();
     Set<String> condemnedBefore =
-        rows.former(name).stream()
+        Stream.concat(rows.former(name).stream(), members.stream())
             .filter(location -> blobs.condemned(backend, location))
             .collect(Collectors.toSet());
     purgeDeletedSaves(name, covered ? rows.former(name) : erasure.getLocationsList(), time);
@@ -246,9 +254,9 @@ final class ErasureHandler {
         }
       }
     }
-    // Blobs that the original erasure does not list may belong to a fork that is not recovered yet.
-    // They are left to a sweep, which runs only after the recovery.
-    for (String location : rows.former(name)) {
+    // Blobs that the original erasure does not list may belong to a fork that is not recovered yet,
+    // or to a newer image. They are left to a sweep, which runs only after the recovery.
+    for (String location : Stream.concat(rows.former(name).stream(), members.stream()).toList()) {
       if (!erased.contains(location) && !condemnedBefore.contains(location)) {
         sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
       }

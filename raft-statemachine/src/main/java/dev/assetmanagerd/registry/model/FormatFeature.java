@@ -124,7 +124,8 @@ public enum FormatFeature {
   ERASURE_OF_OLDER_SAVES(10),
   /**
    * After a reapplied erasure, backups and leases do not keep the blobs of saves that the original
-   * erasure did not know, nor those that the erasure of a fork lists.
+   * erasure did not know, nor those that the erasure of a fork lists. The files of the VM's image
+   * are left to a sweep.
    */
   ERASURE_OF_UNKNOWN_SAVES(10),
   /**
