@@ -50,6 +50,7 @@ stage_quick() {
   # The launcher loads every jar there, so a build must remove the libraries of an earlier one.
   local stale=api-server/target/lib/gson-0.1.jar
   install -D /dev/null $stale
+  rm -rf {*,*/*}/target/surefire-reports # old ones would hide that a test is left out
   measure_coverage_of quick
   mvn -B -ntp verify
   touch "$work/jars"

@@ -64,7 +64,8 @@ if run_suite "$@" | tee "$out/log"; then
 fi
 again=()
 while read -r name; do again+=(--run "$name"); done < <(sed -n 's/^FAILED: \(.*\):$/\1/p' "$out/log" | sort -u)
-[ ${#again[@]} -gt 0 ] || exit 1
+# That race does not explain more than five cases, which take two words each.
+((${#again[@]} > 0 && ${#again[@]} <= 10)) || exit 1
 for try in 1 2 3 4 5; do
   echo "conformance: what failed, once more ($try)"
   run_suite "${again[@]}"
