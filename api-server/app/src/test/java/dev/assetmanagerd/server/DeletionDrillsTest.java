@@ -1,16 +1,20 @@
 package dev.assetmanagerd.server;
 
+import static com.google.common.collect.MoreCollectors.onlyElement;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.hash.Hashing;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.QuarantineName;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -80,13 +84,58 @@ class DeletionDrillsTest extends DrillFixture {
     soon(() -> node.run(upload));
     restartWith(Map.of(REGISTRY, early));
 
+    forgetTheBackup();
+
+    assertThatOnlyASweepDeletes(blob);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"nothing", "undelete period", "backup"})
+  void repeatedErasureSparesTheFileOfANewerImage(String keeper) throws Exception {
+    options.putAll(
+        Map.of("GC_ENABLED", "false", "BACKUP_INTERVAL", "10s", "UNDELETE_WINDOW", "10s"));
+    restartWith(Map.of());
+    Path image = nothing();
+    Files.writeString(image.resolve("disk"), "uploaded twice");
+    node.run("set", "upload", "--id=old", image.toString());
+    Path blob = blobWith("uploaded twice");
+    node.run("vm", "create", "web", "--from=old");
+    if (keeper.equals("backup")) {
+      node.run("backup", "create", "--to=" + nothing().resolve("backup.tar.gz"));
+    }
+    node.run("asset", "delete", "old", "--now=" + !keeper.equals("undelete period"));
+    Instant nextSecond = Instant.now().plusSeconds(1);
+    Path early = copyOf(REGISTRY);
+    node.run("set", "upload", "--id=new", image.toString());
+    node.run("vm", "delete", "web", "--erase");
+    soon(() -> assertThat(Instant.now()).isAfter(nextSecond));
+
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+    if (keeper.equals("backup")) {
+      forgetTheBackup();
+    }
+
+    assertThatOnlyASweepDeletes(blob);
+  }
+
+  private Path blobWith(String content) throws IOException {
+    String checksum = Hashing.sha256().hashString(content, StandardCharsets.UTF_8).toString();
+    try (Stream<Path> files = Files.walk(live(STORE))) {
+      return files.filter(file -> file.toString().contains(checksum)).collect(onlyElement());
+    }
+  }
+
+  private void forgetTheBackup() throws Exception {
     node.run(
         "backup",
         "forget",
         ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder())
             .getBackups(0)
             .getId());
+  }
 
+  private void assertThatOnlyASweepDeletes(Path blob) throws Exception {
     soon(
         () ->
             assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))

@@ -14,6 +14,7 @@ import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TendBackups;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
 import io.grpc.Context;
 import java.time.Duration;
 import java.util.List;
@@ -98,16 +99,20 @@ final class BackupCatalog {
 
   /**
    * After a rollback or a restore, an image that is kept only for backups may have been uploaded
-   * again. Both need a restart, so only blobs that were kept at the first call are spared. For one
-   * thread.
+   * again. Both need a restart, so only blobs that were kept at the first call are spared. A
+   * recovery can delete more, so then all are spared. For one thread.
    *
    * @param inDoubt whether the registry may be outdated
+   * @param recovered whether it is known to be outdated, and nobody has requested a sweep since
    */
-  BackupsTended tend(long term, boolean inDoubt) {
+  BackupsTended tend(long term, boolean inDoubt, boolean recovered) {
     if (keptAtStart < 0) {
       keptAtStart = registry.readLocal(view -> view.blobs().lastKeepingBackup());
     }
-    long spared = inDoubt && FormatFeature.SPARED_BLOBS.isIn(formatLevel()) ? keptAtStart : 0;
+    long spared = 0;
+    if (inDoubt && FormatFeature.SPARED_BLOBS.isIn(formatLevel())) {
+      spared = recovered ? BlobsKeptForBackups.SPARE_ALL : keptAtStart;
+    }
     return propose(
             Command.newBuilder()
                 .setTendBackups(

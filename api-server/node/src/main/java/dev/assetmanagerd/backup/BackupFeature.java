@@ -55,7 +55,8 @@ public final class BackupFeature {
     BackupMaker maker =
         new BackupMaker(options, registry, copier, meters, node.clock(), System::nanoTime);
     BackupRetention retention =
-        new BackupRetention(options.keep(), place, registry, maker, inDoubt, meters);
+        new BackupRetention(
+            options.keep(), place, registry, maker, inDoubt, ownership::keepsOrphans, meters);
     Optional<BackupsInBlobStore> defaults =
         inStore.map(places -> new BackupsInBlobStore(node, ownership, blobs, places, maker));
     defaults.ifPresent(BackupsInBlobStore::start);

@@ -37,6 +37,7 @@ final class BackupRetention {
   private final BackupCatalog registry;
   private final BackupMaker maker;
   private final BooleanSupplier inDoubt;
+  private final BooleanSupplier recovered;
   private final AtomicDouble filesMissing;
 
   /** Ids of backups whose files were missing at the last check. They have been logged. */
@@ -48,8 +49,10 @@ final class BackupRetention {
       BackupCatalog registry,
       BackupMaker maker,
       BooleanSupplier inDoubt,
+      BooleanSupplier recovered,
       Meters meters) {
     this.inDoubt = inDoubt;
+    this.recovered = recovered;
     this.keep = keep;
     this.place = place;
     this.registry = registry;
@@ -80,7 +83,7 @@ final class BackupRetention {
   private void tend(long term, BooleanSupplier leads) {
     boolean more = true;
     while (more && leads.getAsBoolean()) {
-      BackupsTended tended = registry.tend(term, inDoubt.getAsBoolean());
+      BackupsTended tended = registry.tend(term, inDoubt.getAsBoolean(), recovered.getAsBoolean());
       tended.getBackupIdsList().forEach(id -> log.info("backup {} has expired", id));
       if (tended.getReleasedBlobs() > 0) {
         log.info(

@@ -3,12 +3,14 @@ package dev.assetmanagerd.garbage;
 import com.google.common.collect.Iterables;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows.Deletion;
 import java.util.HashMap;
 import java.util.List;
@@ -105,8 +107,16 @@ final class DeletedAssetPurger {
   }
 
   private boolean isHeld(RegistryView view, Deletion deletion) {
-    return predatesStart(deletion)
-        && !view.erasures().isFormer(deletion.record().getAsset().getChecksum());
+    Asset asset = deletion.record().getAsset();
+    // A file stays as long as its set. A repeated erasure can have deleted it after the start.
+    if (SetRows.isFile(asset) && view.deleted().isInDeletedSet(asset.getId())) {
+      return true;
+    }
+    // The checksum alone would not do, because a VM's first save has the manifest of its image.
+    boolean ofVm =
+        asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
+            || !deletion.record().getSnapshot().getVm().isEmpty();
+    return predatesStart(deletion) && !(ofVm && view.erasures().isFormer(asset.getChecksum()));
   }
 
   private List<Deletion> expired(@Nullable Deletion after) {

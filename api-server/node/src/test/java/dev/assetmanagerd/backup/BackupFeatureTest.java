@@ -330,7 +330,13 @@ class BackupFeatureTest {
     }
     BackupCatalog registry = new BackupCatalog(new TestContext(node).node.registry(), "restored-1");
     new BackupRetention(
-            KEEP, Optional.empty(), registry, before.maker, () -> false, context.node.meters())
+            KEEP,
+            Optional.empty(),
+            registry,
+            before.maker,
+            () -> false,
+            () -> false,
+            context.node.meters())
         .run(leading(), () -> true);
     assertThat(known())
         .extracting(Backup::getId)
@@ -615,7 +621,8 @@ class BackupFeatureTest {
     BackupMaker maker =
         new BackupMaker(options, registry, node::copyRegistry, meters, clock, System::nanoTime);
     BackupRetention retention =
-        new BackupRetention(KEEP, Optional.of(place), registry, maker, () -> false, meters);
+        new BackupRetention(
+            KEEP, Optional.of(place), registry, maker, () -> false, () -> false, meters);
     ScheduledBackups scheduled =
         new ScheduledBackups(
             options.interval(),

@@ -31,6 +31,9 @@ public final class BlobsKeptForBackups {
           "T",
           "CREATE TABLE unlisted_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
 
+  /** Makes {@link #release} leave all blobs in the store, including those of saves. */
+  public static final long SPARE_ALL = Long.MAX_VALUE;
+
   /** Selects the number of the latest backup, including one that is still in progress. */
   private static final String LAST_BACKUP =
       "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
@@ -150,11 +153,10 @@ public final class BlobsKeptForBackups {
     int condemned = 0;
     for (Kept blob : some) {
       sql.updateOne(RELEASE, blob.location(), blob.backend());
-      // The blobs of saves, which have unique locations, need not be spared: recovery records
-      // protect them.
-      boolean spared =
-          blob.lastBackup() <= spareThrough
-              && BlobName.parse(blob.location()).filter(BlobName::isUnique).isEmpty();
+      // The blobs of saves have unique locations. Recovery records protect them, unless those are
+      // still being replicated after a recovery.
+      boolean ofSave = BlobName.parse(blob.location()).filter(BlobName::isUnique).isPresent();
+      boolean spared = ofSave ? spareThrough == SPARE_ALL : blob.lastBackup() <= spareThrough;
       if (!spared && isFree(blob, time)) {
         blobs.condemn(blob.backend(), blob.location());
         condemned++;
