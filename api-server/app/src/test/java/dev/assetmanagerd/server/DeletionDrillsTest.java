@@ -90,10 +90,9 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"nothing", "undelete period", "backup"})
+  @ValueSource(strings = {"nothing", "undelete period", "backup", "deleted save", "erased save"})
   void repeatedErasureSparesTheFileOfANewerImage(String keeper) throws Exception {
-    options.putAll(
-        Map.of("GC_ENABLED", "false", "BACKUP_INTERVAL", "10s", "UNDELETE_WINDOW", "10s"));
+    options.putAll(Map.of("BACKUP_INTERVAL", "10s", "UNDELETE_WINDOW", "10s"));
     restartWith(Map.of());
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
@@ -103,11 +102,21 @@ class DeletionDrillsTest extends DrillFixture {
     if (keeper.equals("backup")) {
       node.run("backup", "create", "--to=" + nothing().resolve("backup.tar.gz"));
     }
+    if (keeper.endsWith("save")) {
+      node.run("vm", "create", "worker", "--from=old");
+      String save = state("worker").getHead().getId();
+      node.run("vm", "delete", "worker");
+      soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+    }
     node.run("asset", "delete", "old", "--now=" + !keeper.equals("undelete period"));
+    options.put("GC_ENABLED", "false");
     Instant nextSecond = Instant.now().plusSeconds(1);
     Path early = copyOf(REGISTRY);
     node.run("set", "upload", "--id=new", image.toString());
     node.run("vm", "delete", "web", "--erase");
+    if (keeper.equals("erased save")) {
+      node.run("vm", "delete", "worker", "--erase");
+    }
     soon(() -> assertThat(Instant.now()).isAfter(nextSecond));
 
     restartWith(Map.of(REGISTRY, early));

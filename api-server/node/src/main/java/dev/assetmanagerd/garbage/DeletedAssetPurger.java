@@ -25,22 +25,25 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A registry that was rolled back or restored may list an asset as deleted although it was
  * undeleted later. Both need a restart. So while the registry is in doubt, deletions from before
- * this process started are held until somebody requests a sweep. The saves of VMs are not held,
- * because recovery records protect them.
+ * this process started are held until somebody requests a sweep. Recovery records protect the saves
+ * of VMs, so those are held only after a recovery: newer images and late forks can share their
+ * blobs.
  */
 final class DeletedAssetPurger {
   private static final Logger log = LoggerFactory.getLogger(DeletedAssetPurger.class);
 
   private final RegistryAccess registry;
   private final BooleanSupplier inDoubt;
+  private final BooleanSupplier recovered;
   private final long startedAt;
 
   /** The last deletion that was held. For the reaper's thread. */
   private @Nullable Deletion lastHeld;
 
-  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt) {
+  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt, BooleanSupplier recovered) {
     this.registry = node.registry();
     this.inDoubt = inDoubt;
+    this.recovered = recovered;
     this.startedAt = node.clock().instant().getEpochSecond();
   }
 
@@ -49,6 +52,7 @@ final class DeletedAssetPurger {
     if (!mayHold()) {
       return purge(term, "");
     }
+    boolean afterRecovery = recovered.getAsBoolean();
     List<Deletion> page = expired(lastHeld);
     for (Deletion deletion : page) {
       String id = deletion.record().getAsset().getId();
@@ -57,7 +61,7 @@ final class DeletedAssetPurger {
           view ->
               view.deleted().deletion(id, 0).isEmpty()
                   && view.deleted().ofId(id, Long.MAX_VALUE).stream()
-                      .noneMatch(one -> isHeld(view, one)))) {
+                      .noneMatch(one -> isHeld(view, one, afterRecovery)))) {
         purge(term, id);
       } else {
         log.info("the deleted asset {} keeps its blob for now; gc sweep deletes it", id);
@@ -69,6 +73,7 @@ final class DeletedAssetPurger {
 
   /** The sizes of the blobs of held assets, by location, unless a live asset uses them too. */
   Map<String, Long> heldBlobs() {
+    boolean afterRecovery = recovered.getAsBoolean();
     Map<String, Long> sizes = new HashMap<>();
     List<Deletion> page = mayHold() ? expired(null) : List.of();
     for (; !page.isEmpty(); page = expired(Iterables.getLast(page))) {
@@ -77,7 +82,7 @@ final class DeletedAssetPurger {
         if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP
             && registry.<Boolean>readLocal(
                 view ->
-                    isHeld(view, deletion)
+                    isHeld(view, deletion, afterRecovery)
                         && view.blobs().liveReferences(asset.getBackend(), asset.getLocation())
                             == 0)) {
           sizes.put(asset.getLocation(), asset.getSizeBytes());
@@ -106,7 +111,7 @@ final class DeletedAssetPurger {
     return deletion.record().getDeletedAt() < startedAt;
   }
 
-  private boolean isHeld(RegistryView view, Deletion deletion) {
+  private boolean isHeld(RegistryView view, Deletion deletion, boolean recovered) {
     Asset asset = deletion.record().getAsset();
     // A file stays as long as its set. A repeated erasure can have deleted it after the start.
     if (SetRows.isFile(asset) && view.deleted().isInDeletedSet(asset.getId())) {
@@ -116,7 +121,8 @@ final class DeletedAssetPurger {
     boolean ofVm =
         asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
             || !deletion.record().getSnapshot().getVm().isEmpty();
-    return predatesStart(deletion) && !(ofVm && view.erasures().isFormer(asset.getChecksum()));
+    boolean hasRecord = ofVm && view.erasures().isFormer(asset.getChecksum());
+    return predatesStart(deletion) && (!hasRecord || recovered);
   }
 
   private List<Deletion> expired(@Nullable Deletion after) {

@@ -52,7 +52,9 @@ public final class GarbageFeature {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", DeletionWorker.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
-    DeletedAssetPurger expired = new DeletedAssetPurger(node, inDoubt(options, recoveryRecords));
+    DeletedAssetPurger expired =
+        new DeletedAssetPurger(
+            node, inDoubt(options, recoveryRecords), recoveryRecords.ownership()::keepsOrphans);
     this.reaper = node.leaderJob("asset-reaper", JobSchedule.every(REAPER_INTERVAL));
     reaper.start(
         new DeletionWorker(

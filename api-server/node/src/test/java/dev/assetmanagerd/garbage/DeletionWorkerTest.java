@@ -92,7 +92,7 @@ class DeletionWorkerTest {
             () -> StorageBackend.STORAGE_BACKEND_LOCAL,
             deleter,
             (term, condemned) -> condemned,
-            new DeletedAssetPurger(context.node, () -> false),
+            new DeletedAssetPurger(context.node, () -> false, () -> false),
             rate,
             Runnable::run,
             interval,

@@ -11,6 +11,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveVm;
+import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.BlobName;
@@ -225,12 +226,16 @@ final class ErasureHandler {
     boolean listsAllKept = erasure.getKeptLocationsCount() < MAX_KEPT_IN_STORE;
     Set<String> own = covered && thorough && listsAllKept ? ownBlobs(vms, name, time) : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
-    List<String> members = thorough ? blobsOfMembers(vms, name, time) : List.of();
+    List<String> members = new ArrayList<>(thorough ? blobsOfMembers(vms, name, time) : List.of());
     Set<String> condemnedBefore =
         Stream.concat(rows.former(name).stream(), members.stream())
             .filter(location -> blobs.condemned(backend, location))
             .collect(Collectors.toSet());
-    purgeDeletedSaves(name, covered ? rows.former(name) : erasure.getLocationsList(), time);
+    List<SetMember> ofDeletedSaves =
+        purgeDeletedSaves(name, covered ? rows.former(name) : erasure.getLocationsList(), time);
+    if (thorough) {
+      members.addAll(purgeLooseImageFiles(ofDeletedSaves, time));
+    }
     delete(
         vms.snapshots().of(name).stream()
             .filter(id -> vms.snapshots().hasExpired(id))
@@ -280,13 +285,41 @@ final class ErasureHandler {
                 id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt() < erasure.getErasedAt());
   }
 
-  private void purgeDeletedSaves(String name, List<String> locations, EntryContext time) {
+  /** Returns the members of the purged saves. */
+  @CanIgnoreReturnValue
+  private List<SetMember> purgeDeletedSaves(
+      String name, List<String> locations, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+    List<SetMember> members = new ArrayList<>();
     for (String location : locations) {
-      deleted.at(location).stream()
-          .filter(save -> save.record().getSnapshot().getVm().equals(name))
-          .forEach(save -> undeletes.purge(deleted, save, time));
+      for (DeletedAssetRows.Deletion save : deleted.at(location)) {
+        if (save.record().getSnapshot().getVm().equals(name)) {
+          undeletes.purge(deleted, save, time);
+          members.addAll(save.record().getMembersList());
+        }
+      }
     }
+    return members;
+  }
+
+  /**
+   * Purges the deleted files of images that no set lists any more, and returns their blobs.
+   * Otherwise, the end of their undelete period would delete those.
+   */
+  private List<String> purgeLooseImageFiles(List<SetMember> members, EntryContext time) {
+    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+    List<String> locations = new ArrayList<>();
+    for (SetMember member : members) {
+      for (DeletedAssetRows.Deletion file : deleted.ofId(member.getAssetId(), Long.MAX_VALUE)) {
+        Asset asset = file.record().getAsset();
+        if (asset.getType() == AssetType.ASSET_TYPE_SET_FILE
+            && !deleted.isInDeletedSet(asset.getId())) {
+          undeletes.purge(deleted, file, time);
+          locations.add(asset.getLocation());
+        }
+      }
+    }
+    return locations;
   }
 
   /**
