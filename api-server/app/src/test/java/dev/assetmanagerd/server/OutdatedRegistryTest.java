@@ -40,6 +40,25 @@ class OutdatedRegistryTest extends DrillFixture {
   }
 
   @Test
+  void secondHistoryWithADamagedEndKeepsItsNewestIntactSave() throws Exception {
+    createVms("web");
+    Path early = copyOf(STORE);
+    String intact = run("web", "1");
+    Path last = live(STORE).relativize(blob(asset(run("web", "2"))));
+    Path late = copyOf(STORE);
+    Files.delete(late.resolve(last));
+    failOverTo(early);
+    newHost();
+    String own = run("web", "second site");
+
+    deliver(late);
+    change("Restore", "web", "'checkpoint': '" + own + "'");
+    run("web", "later");
+
+    assertThat(intactSaves("web")).contains(intact);
+  }
+
+  @Test
   void lateDeletionSparesASaveThatItDidNotKnow() throws Exception {
     createVms("web");
     Path early = copyOf(STORE);

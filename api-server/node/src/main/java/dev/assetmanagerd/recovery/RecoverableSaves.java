@@ -18,6 +18,7 @@ import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Hashing;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -113,6 +114,32 @@ final class RecoverableSaves {
       }
     }
     return state;
+  }
+
+  /**
+   * The second history of a diverged VM ends in a checkpoint. If that is damaged, the intact save
+   * before it becomes a checkpoint too, or retention would delete all that is left of the history.
+   */
+  VmNote withIntactCheckpoints(VmNote state) throws IOException {
+    if (!state.getRecord().getDiverged()) {
+      return state;
+    }
+    VmNote.Builder changed = state.toBuilder();
+    List<DeletedRecord> saves = checked(state).getSavesList();
+    boolean needed = false;
+    for (int i = 1; i < saves.size(); i++) {
+      DeletedRecord save = saves.get(i);
+      boolean named = RecoveryRecordMerge.isCheckpoint(save);
+      if (needed && isIntact(save) && !named) {
+        changed
+            .getSavesBuilder(i)
+            .getSnapshotBuilder()
+            .getNoteBuilder()
+            .setCheckpoint("intact " + Instant.ofEpochSecond(save.getAsset().getCreatedAt()));
+      }
+      needed = !isIntact(save) && (needed || named);
+    }
+    return changed.build();
   }
 
   /** Also sets the backend, because the store may be a copy of another kind. */

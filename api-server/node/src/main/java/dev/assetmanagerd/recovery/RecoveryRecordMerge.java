@@ -191,7 +191,7 @@ final class RecoveryRecordMerge {
             || otherId.startsWith(id + ".recovered"));
   }
 
-  private static boolean isCheckpoint(DeletedRecord save) {
+  static boolean isCheckpoint(DeletedRecord save) {
     return !save.getSnapshot().getNote().getCheckpoint().isEmpty();
   }
 

@@ -211,8 +211,8 @@ final class VmReconciliation {
             .reduce((one, other) -> RecoveryRecordMerge.merge(one, other, takingBack))
             .orElseThrow();
     boolean advanced = !ours.equals(Optional.of(newest));
-    VmNote merged =
-        released(saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records), ours);
+    VmNote complete = saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records);
+    VmNote merged = released(saves.withIntactCheckpoints(complete), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
       commit(
