@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -64,6 +65,7 @@ public final class ChangeHistory {
   private record Entry(List<Change> changes, long bytes, long nanos) {}
 
   private final LongSupplier nanoClock;
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
   private final TreeMap<Long, Entry> entries = new TreeMap<>();
   private long bytes;
 
@@ -119,8 +121,16 @@ public final class ChangeHistory {
   }
 
   /** Shows watchers the changes up to an index. Call it once registry reads include that index. */
-  public synchronized void applied(long index) {
-    applied = index;
+  public void applied(long index) {
+    synchronized (this) {
+      applied = index;
+    }
+    listeners.forEach(Runnable::run);
+  }
+
+  /** Runs a task after each {@link #applied}. It delays the next entry, so it must not block. */
+  public void afterApplying(Runnable listener) {
+    listeners.add(listener);
   }
 
   /** The position after the last applied entry. */

@@ -19,17 +19,22 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Serves WatchAssets. One thread sends to all watchers, and waits for none. Thread-safe. */
 public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, AutoCloseable {
   /** Each agent is a watcher. */
   private static final int WATCHERS_MAX = 4096;
 
-  /** Changes within this time share a response. */
+  /** The least time between two turns, so that frequent changes share a response. */
   private static final long DISPATCH_MILLIS = 20;
+
+  /** Without changes, a turn only checks timeouts, and sends what has been gathered. */
+  private static final long IDLE_MILLIS = 250;
 
   /** A node that is cut off must not let its watchers believe that nothing happens. */
   private static final Duration STALE_MAX = Duration.ofSeconds(5);
@@ -45,8 +50,9 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
   private final LongSupplier nanoClock;
   private final ScheduledExecutorService thread = Threads.timer("watch");
   private final Queue<Watcher> watchers = new ConcurrentLinkedQueue<>();
-  private long freshNanos;
-  private boolean turning;
+  private volatile long freshNanos;
+  private long lastTurnNanos = System.nanoTime();
+  private @Nullable ScheduledFuture<?> nextTurn;
   private boolean closed;
 
   /**
@@ -62,6 +68,7 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
     this.registry = registry;
     this.history = history;
     this.nanoClock = nanoClock;
+    history.afterApplying(() -> scheduleTurn(DISPATCH_MILLIS));
   }
 
   @Override
@@ -134,11 +141,8 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
     }
     Watcher watcher = new Watcher(stream, filter, after, offset, nanoClock.getAsLong());
     watchers.add(watcher);
-    if (!turning) {
-      turning = true;
-      freshNanos = nanoClock.getAsLong();
-      thread.execute(this::dispatch);
-    }
+    freshNanos = nanoClock.getAsLong(); // the leader has just answered
+    scheduleTurn(DISPATCH_MILLIS);
     return watcher;
   }
 
@@ -155,6 +159,10 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
   }
 
   private void dispatch() {
+    synchronized (this) {
+      nextTurn = null;
+      lastTurnNanos = System.nanoTime();
+    }
     try {
       if (registry.staleness().compareTo(STALE_MAX) <= 0) {
         freshNanos = nanoClock.getAsLong();
@@ -163,15 +171,24 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
       }
       watchers.removeIf(watcher -> !watcher.send(history, nanoClock.getAsLong()));
     } finally {
-      dispatchAgain();
+      scheduleTurn(watchers.stream().anyMatch(Watcher::isBehind) ? DISPATCH_MILLIS : IDLE_MILLIS);
     }
   }
 
-  private synchronized void dispatchAgain() {
-    turning = !closed && !watchers.isEmpty();
-    if (turning) {
-      var unused = thread.schedule(this::dispatch, DISPATCH_MILLIS, TimeUnit.MILLISECONDS);
+  /** Makes the next turn begin at most this long after the last one began. */
+  private synchronized void scheduleTurn(long millis) {
+    if (closed || watchers.isEmpty()) {
+      return;
     }
+    long passed = System.nanoTime() - lastTurnNanos;
+    long delay = Math.max(0, TimeUnit.MILLISECONDS.toNanos(millis) - passed);
+    if (nextTurn != null) {
+      if (nextTurn.getDelay(TimeUnit.NANOSECONDS) <= delay) {
+        return;
+      }
+      nextTurn.cancel(false);
+    }
+    nextTurn = thread.schedule(this::dispatch, delay, TimeUnit.NANOSECONDS);
   }
 
   private void endAll(String why) {
