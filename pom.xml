@@ -136,7 +136,6 @@
     <test.forks>2</test.forks>
     <test.jvm.args/>
     <test.agent/>
-    <test.pages/>
     <!-- Tests print to target/surefire-reports. OutputOfFailures shows that for those that fail. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
   </properties>
@@ -627,7 +626,7 @@
             <excludedGroups>${excludedGroups}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
-            <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args} ${test.pages} ${test.agent}</argLine>
+            <argLine>-Xmx1g "@${maven.multiModuleProjectDirectory}/storage/s3-server/src/main/resources/test-jvm.options" ${test.jvm.args} ${test.agent}</argLine>
             <!-- By default a test JVM ends itself when Maven is silent for 30 s, which also happens on machines that stand still. -->
             <enableProcessChecker>native</enableProcessChecker>
             <properties>
@@ -784,19 +783,6 @@
         <test.agent>"-javaagent:${env.ASSETMANAGERD_TEST_JACOCO},includes=dev.assetmanagerd.*,excludes=*.v1.*:*Test:*.clustertests.*"</test.agent>
       </properties>
     </profile>
-    <profile>
-      <!-- Page faults are expensive in a virtual machine. -->
-      <id>huge-pages</id>
-      <activation>
-        <file>
-          <exists>/sys/kernel/mm/transparent_hugepage/enabled</exists>
-        </file>
-      </activation>
-      <properties>
-        <test.pages>-XX:+UseTransparentHugePages -Xlog:pagesize=off</test.pages>
-      </properties>
-    </profile>
-
     <profile>
       <id>jdk-with-native-access-warnings</id>
       <activation>

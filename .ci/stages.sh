@@ -37,13 +37,17 @@ stage_tools() {
   wait $!
 }
 
+# With "nice", the kernel would count a core as busy, and queue the threads of tests on the other one.
+use_only_idle_cores() { chrt --idle --pid 0 $BASHPID; }
+
 # Uses the time in which earlier stages wait. If this fails, the stage that needs the tool tries again and reports it.
 fetch_tools_early() {
-  renice -n 19 -p $BASHPID
+  use_only_idle_cores
   until [[ -e $work/packages ]]; do sleep 1; done
   ! is_chosen slow || use_tools_of_slow_tests
   ! is_chosen operations || use_s3 "${other_s3_servers[@]}"
   ! is_chosen rollout || use_test_hosts
+  ! is_chosen conformance || use_conformance_suite
 }
 
 stage_quick() {
@@ -76,7 +80,7 @@ stage_coverage() {
 }
 
 stage_lint() {
-  renice -n 19 -p $BASHPID >/dev/null
+  use_only_idle_cores
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
@@ -98,7 +102,7 @@ stage_lint() {
   [[ ! -e $work/proto ]] || cp -r "$work/proto" "$work/lint/proto/target/classes"
   cd "$work/lint" || return
   [[ -e proto/target/classes ]] || { mvn -B -ntp -q compile -pl proto && rm -r proto/target/{maven-status,generated-sources}; }
-  mvn -B -ntp -T1 -Plint -Dproto.compiled test-compile
+  mvn -B -ntp -Plint -Dproto.compiled test-compile
 }
 
 is_chosen() { [[ " $chosen " == *" $1 "* ]]; }
@@ -112,12 +116,14 @@ use_tools_of_slow_tests() {
 
 # Includes the tests that are tagged with a chosen short stage, because they share clusters and JVMs with the others.
 stage_slow() {
-  local name excluded=faults
+  local name excluded=faults options=()
+  # The program's jar is written in every build, after which Maven would compile the cluster tests again.
+  [[ ! -e $work/jars ]] || options=(-Dmaven.compiler.useIncrementalCompilation=false)
   for name in "${short[@]}"; do is_chosen "$name" || excluded+=" | $name"; done
   use_packaged_release $last_release
   measure_coverage_of slow
   use_tools_of_slow_tests
-  ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded"
+  ASSETMANAGERD_TEST_S3MOCK_DIR=$work/s3mock mvn -B -ntp verify -Pfull -Dgroups=slow -DexcludedGroups="$excluded" "${options[@]}"
   rm -rf "$work/s3mock" # stops the server that the JVMs have shared
   touch "$work/built"
   [[ ! -e $work/jars ]] || check_that_no_test_is_left_out
@@ -158,6 +164,7 @@ stage_faults() {
 stage_conformance() {
   [[ -e $work/jars ]] || build
   use_newer_jdk
+  use_conformance_suite
   cluster-tests/conformance/run.sh
 }
 

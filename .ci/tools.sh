@@ -62,6 +62,8 @@ use_postgres() {
   export ASSETMANAGERD_TEST_POSTGRES=$tools/postgres/postgres.tar
 }
 
+use_conformance_suite() { once conformance cluster-tests/conformance/run.sh --build-only; }
+
 # The Debian of the playbooks' hosts.
 use_test_hosts() {
   export WORK=${WORK:-/var/tmp/assetmanagerd-ansible-test}

@@ -208,7 +208,7 @@
                   <forkCount>1</forkCount>
                   <runOrder>alphabetical</runOrder>
                   <reportNameSuffix>concurrent</reportNameSuffix>
-                  <argLine>"@${project.basedir}/src/test/concurrent-jvm.options" ${test.jvm.args} ${test.pages} ${test.agent}</argLine>
+                  <argLine>"@${project.basedir}/src/test/concurrent-jvm.options" ${test.jvm.args} ${test.agent}</argLine>
                 </configuration>
               </execution>
             </executions>

@@ -4,7 +4,7 @@
 #
 #   cluster-tests/conformance/run.sh [options of connectconformance, e.g. --run 'gRPC/**']
 #
-# Needs Go to build the suite.
+# Needs Go to build the suite. With --build-only, does nothing else.
 set -euo pipefail
 
 suite=connectrpc.com/conformance
@@ -30,6 +30,7 @@ if [ ! -x "$bin/connectconformance" ]; then
     "$bin/source/internal/app/connectconformance/results.go"
   go build -C "$bin/source" -buildvcs=false -o "$bin/" ./cmd/connectconformance
 fi
+[ "${1:-}" != --build-only ] || exit 0
 
 shopt -s nullglob
 tests=$root/cluster-tests/target/test-classes

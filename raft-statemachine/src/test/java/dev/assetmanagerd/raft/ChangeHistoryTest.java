@@ -54,6 +54,17 @@ class ChangeHistoryTest {
     assertThat(history.read(Position.after(2), 100)).isEmpty();
   }
 
+  @Test
+  void listenerCanReadWhatHasBeenApplied() {
+    List<Position> seen = new ArrayList<>();
+    history.afterApplying(() -> seen.add(history.end()));
+
+    add(1, "a");
+    add(2, "b");
+
+    assertThat(seen).containsExactly(Position.after(1), Position.after(2));
+  }
+
   private void add(long index, String... ids) {
     history.add(index, Stream.of(ids).map(id -> Change.newBuilder().setId(id).build()).toList());
     history.applied(index);

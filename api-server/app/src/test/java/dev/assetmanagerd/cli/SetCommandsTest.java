@@ -98,7 +98,7 @@ class SetCommandsTest {
     assertThat(cli.run("set upload " + in + " --id new --base old --progress plain").err())
         .contains("100%", "5.0 MiB reused");
     cli.ok("set download new --to " + out);
-    assertThat(out.resolve("z")).hasBinaryContent(bytes);
+    assertThat(out.resolve("z")).binaryContent().isEqualTo(bytes);
   }
 
   @Test

@@ -157,7 +157,7 @@ class AgentTlsTest {
         soon(() -> run(node, OPERATOR, "asset", "prefetch", "k", "--hosts=second"));
         run(second.api, METALD, "asset", "prepare", "k", "--target=" + second.lastVm());
 
-        assertThat(second.lastVm().resolve("vmlinux")).hasBinaryContent(bytes);
+        assertThat(second.lastVm().resolve("vmlinux")).binaryContent().isEqualTo(bytes);
         assertThat(toNode.received.size()).as("bytes from the node").isLessThan(bytes.length / 20);
         assertThatThrownBy(() -> run(first.api, OPERATOR, "asset", "upload", file, "--type=kernel"))
             .hasMessageContaining("1 are used");

@@ -52,16 +52,16 @@ class DownloadToolsTest extends SnapshotFixture {
     awaitNextSecond();
 
     shell(fetch);
-    assertThat(directory.resolve(name)).hasBinaryContent(second);
+    assertThat(directory.resolve(name)).binaryContent().isEqualTo(second);
     assertThat(shell(fetch)).contains("Not Modified");
 
     node.run("channel", "rollback", "tools/" + name);
     shell(fetch);
-    assertThat(directory.resolve(name)).hasBinaryContent(first);
+    assertThat(directory.resolve(name)).binaryContent().isEqualTo(first);
 
     node.run("channel", "move", "tools/" + name, name + "2"); // often in the same second
     shell(fetch);
-    assertThat(directory.resolve(name)).hasBinaryContent(second);
+    assertThat(directory.resolve(name)).binaryContent().isEqualTo(second);
   }
 
   @Test
@@ -77,7 +77,7 @@ class DownloadToolsTest extends SnapshotFixture {
               + agent.api.port
               + "/assets/tools/qemu converted");
 
-      assertThat(directory.resolve("converted")).hasBinaryContent(disk);
+      assertThat(directory.resolve("converted")).binaryContent().isEqualTo(disk);
     }
   }
 

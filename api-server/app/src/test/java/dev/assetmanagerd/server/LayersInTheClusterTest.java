@@ -116,7 +116,7 @@ class LayersInTheClusterTest extends VmFixture {
   private void assertResumesElsewhere(String name) throws Exception {
     TestAgent other = host(name + "-other");
     ok(prepareVm(other, name, "vm", ""));
-    assertThat(vm(other, "vm/memory")).hasBinaryContent(memory);
+    assertThat(vm(other, "vm/memory")).binaryContent().isEqualTo(memory);
   }
 
   private GetSetResponse head(String name) throws Exception {
@@ -320,7 +320,7 @@ class LayersInTheClusterTest extends VmFixture {
     savedTwice("moved");
     Path plain = directory.resolve("plain");
     node.run("set", "download", "vm:moved", "--to=" + plain);
-    assertThat(plain.resolve("memory")).hasBinaryContent(memory);
+    assertThat(plain.resolve("memory")).binaryContent().isEqualTo(memory);
 
     Path export = directory.resolve("export");
     node.run("vm", "export", "moved", "--to=" + export);
@@ -336,7 +336,7 @@ class LayersInTheClusterTest extends VmFixture {
         .sorted()
         .forEach(layer -> expand.add("--layer=" + export.resolve("blobs/" + layer)));
     assertThat(ProgramRun.of(expand.toArray()).text()).doesNotContain("error");
-    assertThat(plain.resolve("expanded")).hasBinaryContent(memory);
+    assertThat(plain.resolve("expanded")).binaryContent().isEqualTo(memory);
 
     node.run("vm", "import", export.toString(), "--name=imported");
     assertThat(layers("imported")).isEqualTo(layers("moved"));

@@ -88,7 +88,7 @@ class PackedSnapshotsTest extends SnapshotFixture {
         .contains("packed set", "upgrade");
 
     node.run("set", "download", "vm:big", "--to=" + directory.resolve("plain"));
-    assertThat(directory.resolve("plain/memory")).hasBinaryContent(memory);
+    assertThat(directory.resolve("plain/memory")).binaryContent().isEqualTo(memory);
     assertThat(directory.resolve("plain").toFile().list())
         .containsOnly("memory", "disk", "set.json");
     CommandLine root = new CommandLine(CommandLine.Model.CommandSpec.create());
@@ -102,7 +102,7 @@ class PackedSnapshotsTest extends SnapshotFixture {
                     "--base=" + blob(member("big1")),
                     "--to=" + directory.resolve("expanded")))
         .isZero();
-    assertThat(directory.resolve("expanded")).hasBinaryContent(memory);
+    assertThat(directory.resolve("expanded")).binaryContent().isEqualTo(memory);
 
     Path first = other.lastVm().resolve("memory");
     soon(() -> assertThat(other.savedIds()).contains("big2"));
@@ -293,7 +293,7 @@ class PackedSnapshotsTest extends SnapshotFixture {
     store(agent, "later", DIFF);
 
     assertThat(resume(agent, "later")).isEqualTo(memory);
-    assertThat(agent.lastVm().resolve("vmlinux")).hasBinaryContent(kernel);
+    assertThat(agent.lastVm().resolve("vmlinux")).binaryContent().isEqualTo(kernel);
   }
 
   @Test

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
-import java.util.Random;
+import java.util.SplittableRandom;
 
 /** Calls for sets. JSON is written with single quotes. */
 abstract class SetFixture extends HostFixture {
@@ -43,7 +43,7 @@ abstract class SetFixture extends HostFixture {
 
   static byte[] bytes(int seed, int size) {
     byte[] bytes = new byte[size];
-    new Random(seed).nextBytes(bytes);
+    new SplittableRandom(seed).nextBytes(bytes);
     return bytes;
   }
 

@@ -20,7 +20,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.stream.LongStream;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 
@@ -50,25 +50,40 @@ final class Script {
   record Step(String name, Action action) {}
 
   final long seed;
+
+  /** Differs between all scripts that run at once. */
+  final String name;
+
+  private final int part;
+  private final int parts;
   private final SplittableRandom random;
   private final Stopwatch time = Stopwatch.createStarted();
   private final Queue<String> lines = new ConcurrentLinkedQueue<>();
 
-  private Script(long seed) {
+  private Script(long seed, int part, int parts) {
     this.seed = seed;
-    this.random = new SplittableRandom(seed);
+    this.part = part;
+    this.parts = parts;
+    this.name = parts == 1 ? Long.toString(seed) : seed + "x" + part;
+    this.random = new SplittableRandom(seed * parts + part);
   }
 
   /** Plays several rounds at once, because each spends much of its time waiting for retries. */
   static void playRounds(int defaultRounds, Round round) throws Exception {
+    playRounds(defaultRounds, 1, round);
+  }
 
+  /** Plays each round in parts that run at once, and {@link #share} its steps. */
+  static void playRounds(int defaultRounds, int parts, Round round) throws Exception {
     int rounds = Integer.getInteger("simulation.rounds", defaultRounds);
     ExecutorService threads = Threads.pool("round-%d", ROUNDS_AT_ONCE);
     try {
-      List<Callable<String>> tasks =
-          LongStream.range(FIRST_SEED, FIRST_SEED + rounds)
-              .<Callable<String>>mapToObj(seed -> () -> new Script(seed).failureOf(round))
-              .toList();
+      List<Callable<String>> tasks = new ArrayList<>();
+      for (int i = 0; i < rounds * parts; i++) {
+        long seed = FIRST_SEED + i / parts;
+        int part = i % parts;
+        tasks.add(() -> new Script(seed, part, parts).failureOf(round));
+      }
       StringBuilder failures = new StringBuilder();
       for (Future<String> result : threads.invokeAll(tasks)) {
         failures.append(result.get());
@@ -82,7 +97,7 @@ final class Script {
   }
 
   static void playOneRound(Round round) {
-    String failure = new Script(FIRST_SEED).failureOf(round);
+    String failure = new Script(FIRST_SEED, 0, 1).failureOf(round);
     if (!failure.isEmpty()) {
       throw new AssertionError(failure);
     }
@@ -91,7 +106,7 @@ final class Script {
   private String failureOf(Round round) {
     try {
       round.play(this);
-      System.out.printf("Seed %d passed:%n%s%n", seed, String.join("\n", lines));
+      System.out.printf("Seed %s passed:%n%s%n", name, String.join("\n", lines));
       return "";
     } catch (Exception | AssertionError e) {
       String failure =
@@ -110,6 +125,16 @@ final class Script {
     List<T> copy = new ArrayList<>(items);
     Collections.shuffle(copy, new Random(random.nextLong()));
     return copy;
+  }
+
+  /** Returns the steps of this part, in a random order. Each part must pass the same list. */
+  List<Step> share(List<Step> steps) {
+    List<Step> all = new ArrayList<>(steps);
+    Collections.shuffle(all, new Random(new SplittableRandom(seed).nextLong()));
+    return IntStream.range(0, all.size())
+        .filter(i -> i % parts == part)
+        .mapToObj(all::get)
+        .toList();
   }
 
   void play(Step step) throws Exception {

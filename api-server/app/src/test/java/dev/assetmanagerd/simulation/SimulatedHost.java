@@ -71,7 +71,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
 
   SimulatedHost(Script script, Path parent, String name, SimulatedNode node) throws IOException {
     this.script = script;
-    this.id = name + script.seed;
+    this.id = name + script.name;
     this.root = parent.resolve(id);
     this.disk = leftovers.add(new HostDisk(root));
     set("HOST_ID", id);

@@ -46,7 +46,7 @@ final class VmLife implements AutoCloseable {
   private boolean unsettled;
 
   VmLife(Script script, Path directory, SimulatedNode node) {
-    this(script, directory, node, "vm" + script.seed, Guest.PAGES);
+    this(script, directory, node, "vm" + script.name, Guest.PAGES);
   }
 
   VmLife(Script script, Path directory, SimulatedNode node, String name, int memoryPages) {
@@ -71,7 +71,7 @@ final class VmLife implements AutoCloseable {
   /** Saves and resumes take other paths with reflinks. Needs root. */
   private Path mountXfs() throws Exception {
     ScratchFileSystem xfs =
-        ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs" + script.seed)));
+        ScratchFileSystem.xfs(Files.createDirectory(directory.resolve("xfs" + script.name)));
     var unused =
         parts.<AutoCloseable>add(
             () ->

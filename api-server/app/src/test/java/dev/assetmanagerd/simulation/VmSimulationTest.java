@@ -11,12 +11,15 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Checks the six rules of docs/api/vms.md on real agents and a real node. Each round plays every
- * step once, in a random order and with random faults in between. A step starts from whatever the
- * last one has left, such as pending saves or an unfinished release.
+ * step once, on one of two VMs, in a random order and with random faults in between. A step starts
+ * from whatever the last one has left, such as pending saves or an unfinished release.
  */
 @ExtendWith(TinyFilesAreLarge.class)
 class VmSimulationTest {
   private static final int ROUNDS = 1;
+
+  /** The steps of one VM keep only one core busy. */
+  private static final int VMS_PER_ROUND = 2;
 
   @Test
   void aVmComesBackExactlyAsItWasSaved(@TempDir Path temporary) throws Exception {
@@ -25,6 +28,7 @@ class VmSimulationTest {
       node.start();
       Script.playRounds(
           ROUNDS,
+          VMS_PER_ROUND,
           script -> {
             try (VmLife vm = new VmLife(script, directory, node)) {
               play(script, vm);
@@ -50,7 +54,7 @@ class VmSimulationTest {
     Step progress = new Step("check progress", vm::checkProgress);
     vm.startHosts();
     script.play(new Step("create the VM", vm::create));
-    for (Step step : script.shuffled(steps)) {
+    for (Step step : script.share(steps)) {
       faults.disturb();
       if (script.oneIn(4)) {
         script.play(new Step("save", () -> vm.save(vm.pause().setRelease(script.oneIn(3)))));

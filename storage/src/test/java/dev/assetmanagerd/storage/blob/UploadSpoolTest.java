@@ -63,7 +63,7 @@ class UploadSpoolTest {
         SpooledFile file = spool.finish();
 
         assertThat(file.sizeBytes()).isEqualTo(size);
-        assertThat(file.path()).hasBinaryContent(content);
+        assertThat(file.path()).binaryContent().isEqualTo(content);
         assertThat(file.digest().hex())
             .isEqualTo(
                 HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content)));
@@ -106,7 +106,7 @@ class UploadSpoolTest {
         System.arraycopy(content, at, reused, 0, reused.length);
         spool.write(ByteBuffer.wrap(reused));
       }
-      assertThat(spool.finish().path()).hasBinaryContent(content);
+      assertThat(spool.finish().path()).binaryContent().isEqualTo(content);
     }
   }
 

@@ -156,7 +156,7 @@ class ReusingBlocksTest {
       fetch(List.of(), store);
 
       await().until(() -> Arrays.equals(store.index, right));
-      assertThat(indexFile(next)).hasBinaryContent(right);
+      assertThat(indexFile(next)).binaryContent().isEqualTo(right);
       fixture.cache.evict(digest(next));
     }
   }
@@ -289,15 +289,15 @@ class ReusingBlocksTest {
 
   @Test
   void wrongSparseDigestDoesNotWithholdTheRightBytes() throws IOException {
-    assertThat(holdTrusting(old, next)).hasBinaryContent(next);
+    assertThat(holdTrusting(old, next)).binaryContent().isEqualTo(next);
   }
 
   @Test
   void callerThatTrustsNoSparseDigestGetsTheBytesOfTheChecksumAlsoAfterARestart()
       throws IOException {
-    assertThat(holdTrusting(old, old)).as("with a forged digest").hasBinaryContent(old);
+    assertThat(holdTrusting(old, old)).as("with a forged digest").binaryContent().isEqualTo(old);
     fixture.restart();
 
-    assertThat(holdTrusting(new byte[0], old)).hasBinaryContent(next);
+    assertThat(holdTrusting(new byte[0], old)).binaryContent().isEqualTo(next);
   }
 }

@@ -23,7 +23,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -84,7 +84,7 @@ class FilePlacerTest {
     Path file = target.resolve("rootfs.ext4");
     assertThat(placed).extracting(PlacedFile::path).containsExactly(file);
     assertThat(placed.get(0).method()).isIn(PlacementMethod.REFLINKED, PlacementMethod.COPIED);
-    assertThat(file).hasBinaryContent(content);
+    assertThat(file).binaryContent().isEqualTo(content);
     assertThat(inode(file)).isNotEqualTo(inode(blob));
     assertThat(mode(file)).isEqualTo("rw-r--r--");
     assertThat(names()).containsExactly("rootfs.ext4");
@@ -112,8 +112,8 @@ class FilePlacerTest {
     }
 
     assertThat(inode(target.resolve("file"))).isEqualTo(before);
-    assertThat(target.resolve("file")).hasBinaryContent(content);
-    assertThat(blob).hasBinaryContent(content);
+    assertThat(target.resolve("file")).binaryContent().isEqualTo(content);
+    assertThat(blob).binaryContent().isEqualTo(content);
     assertThat(names()).containsExactly("file");
   }
 
@@ -124,8 +124,8 @@ class FilePlacerTest {
 
     placement.place(target, List.of(item("rootfs.ext4", COPY)));
 
-    assertThat(blob).hasBinaryContent(content);
-    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(content);
+    assertThat(blob).binaryContent().isEqualTo(content);
+    assertThat(target.resolve("rootfs.ext4")).binaryContent().isEqualTo(content);
     assertThat(inode(target.resolve("rootfs.ext4")))
         .as("a guest that writes must not write to the blob")
         .isNotEqualTo(inode(blob));
@@ -140,8 +140,8 @@ class FilePlacerTest {
 
       placement.place(target, List.of(new PlacementItem(other, "file", mode)));
 
-      assertThat(target.resolve("file")).hasBinaryContent(otherContent);
-      assertThat(blob).hasBinaryContent(content);
+      assertThat(target.resolve("file")).binaryContent().isEqualTo(otherContent);
+      assertThat(blob).binaryContent().isEqualTo(content);
     }
   }
 
@@ -150,7 +150,7 @@ class FilePlacerTest {
     List<PlacementItem> items = List.of(item("rootfs.ext4", COPY));
     placement.place(target, items, FileOwnerAndMode.DEFAULT, () -> false);
     Path file = target.resolve("rootfs.ext4");
-    assertThat(file).hasBinaryContent(content);
+    assertThat(file).binaryContent().isEqualTo(content);
     assertThat(placement.place(target, items))
         .as("result of the next attempt")
         .extracting(PlacedFile::method)
@@ -161,7 +161,7 @@ class FilePlacerTest {
     assertThatThrownBy(() -> placement.place(target, items, FileOwnerAndMode.DEFAULT, () -> false))
         .hasMessageContaining("rootfs.ext4");
 
-    assertThat(file).hasBinaryContent(ofAGuest);
+    assertThat(file).binaryContent().isEqualTo(ofAGuest);
     assertThat(names()).containsExactly("rootfs.ext4");
 
     List<PlacementItem> more = List.of(item("vmlinux", LINK), item("rootfs.ext4", COPY));
@@ -189,7 +189,7 @@ class FilePlacerTest {
                 placement.place(target, items, FileOwnerAndMode.DEFAULT, () -> false, otherProcess))
         .hasMessageContaining("rootfs.ext4");
 
-    assertThat(file).hasBinaryContent(ofAGuest);
+    assertThat(file).binaryContent().isEqualTo(ofAGuest);
   }
 
   @Test
@@ -200,8 +200,8 @@ class FilePlacerTest {
 
     Files.write(target.resolve("rootfs.ext4"), new byte[SIZE], StandardOpenOption.WRITE);
 
-    assertThat(blob).hasBinaryContent(content);
-    assertThat(other.resolve("rootfs.ext4")).hasBinaryContent(content);
+    assertThat(blob).binaryContent().isEqualTo(content);
+    assertThat(other.resolve("rootfs.ext4")).binaryContent().isEqualTo(content);
   }
 
   @Test
@@ -213,8 +213,11 @@ class FilePlacerTest {
 
     placement.place(target, List.of(item("rootfs.ext4", COPY)));
 
-    assertThat(file).hasBinaryContent(content);
-    assertThat(stillOpen).as("what a running guest has open").hasBinaryContent(new byte[SIZE]);
+    assertThat(file).binaryContent().isEqualTo(content);
+    assertThat(stillOpen)
+        .as("what a running guest has open")
+        .binaryContent()
+        .isEqualTo(new byte[SIZE]);
   }
 
   @Test
@@ -230,7 +233,7 @@ class FilePlacerTest {
 
       assertThat(there.place(root, List.of(item("vmlinux", LINK))))
           .containsExactly(new PlacedFile(root.resolve("vmlinux"), PlacementMethod.COPIED, SIZE));
-      assertThat(root.resolve("vmlinux")).hasBinaryContent(content);
+      assertThat(root.resolve("vmlinux")).binaryContent().isEqualTo(content);
       assertThat(mode(root.resolve("vmlinux"))).isEqualTo("r--r--r--");
 
       assertThat(there.place(root, List.of(item("vmlinux", LINK))))
@@ -240,7 +243,7 @@ class FilePlacerTest {
       byte[] otherContent = content(3);
       Path other = blob("other", otherContent);
       there.place(root, List.of(new PlacementItem(other, "vmlinux", LINK)));
-      assertThat(root.resolve("vmlinux")).hasBinaryContent(otherContent);
+      assertThat(root.resolve("vmlinux")).binaryContent().isEqualTo(otherContent);
     } finally {
       deleteTree(root);
     }
@@ -311,7 +314,7 @@ class FilePlacerTest {
             item("zzz", COPY))
         .withMessageContaining("zzz");
 
-    assertThat(target.resolve("vmlinux")).hasBinaryContent(content);
+    assertThat(target.resolve("vmlinux")).binaryContent().isEqualTo(content);
     assertThat(names()).containsExactlyInAnyOrder("vmlinux", "zzz");
   }
 
@@ -438,7 +441,7 @@ class FilePlacerTest {
           .extracting(PlacedFile::path)
           .containsExactly(alias.resolve("vm/vmlinux"));
 
-      assertThat(jails.resolve("real/vm/vmlinux")).hasBinaryContent(content);
+      assertThat(jails.resolve("real/vm/vmlinux")).binaryContent().isEqualTo(content);
       Files.delete(jails.resolve("real/vm/vmlinux"));
       Files.delete(alias);
     }
@@ -472,7 +475,7 @@ class FilePlacerTest {
     new FilePlacer(List.of(link), Clock.systemUTC())
         .place(link.resolve("vm"), List.of(item("vmlinux", LINK)));
 
-    assertThat(temp.resolve("disk2/jails/vm/vmlinux")).hasBinaryContent(content);
+    assertThat(temp.resolve("disk2/jails/vm/vmlinux")).binaryContent().isEqualTo(content);
   }
 
   @ParameterizedTest
@@ -485,7 +488,7 @@ class FilePlacerTest {
     placement.place(target, List.of(item("file", mode)));
 
     assertThat(Files.isSymbolicLink(target.resolve("file"))).isFalse();
-    assertThat(target.resolve("file")).hasBinaryContent(content);
+    assertThat(target.resolve("file")).binaryContent().isEqualTo(content);
     assertThat(victim).hasContent("untouched");
   }
 
@@ -540,7 +543,7 @@ class FilePlacerTest {
     }
     assertThat(names()).containsExactlyInAnyOrder("vmlinux", "rootfs.ext4");
     assertThat(inode(target.resolve("vmlinux"))).isEqualTo(inode(blob));
-    assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(content);
+    assertThat(target.resolve("rootfs.ext4")).binaryContent().isEqualTo(content);
   }
 
   @Test
@@ -575,7 +578,7 @@ class FilePlacerTest {
 
   static byte[] content(long seed) {
     byte[] bytes = new byte[SIZE];
-    new Random(seed).nextBytes(bytes);
+    new SplittableRandom(seed).nextBytes(bytes);
     return bytes;
   }
 

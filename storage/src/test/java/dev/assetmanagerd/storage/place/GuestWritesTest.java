@@ -203,17 +203,17 @@ class GuestWritesTest {
     byte[] written = "G".repeat(content.length).getBytes(UTF_8);
     assertThat(guest.order("open")).isEqualTo("done");
     assertThat(guest.order("write-path")).isEqualTo("done");
-    assertThat(file).as("what the guest wrote").hasBinaryContent(written);
+    assertThat(file).as("what the guest wrote").binaryContent().isEqualTo(written);
     assertUnchanged(blob);
 
     assertThat(place(jails, blob, COPY, access).method()).isNotEqualTo(PlacementMethod.UNCHANGED);
-    assertThat(file).as("placed again").hasBinaryContent(content);
+    assertThat(file).as("placed again").binaryContent().isEqualTo(content);
     assertThat(guest.order("write-open")).isEqualTo("done");
-    assertThat(file).as("after a write to the file before").hasBinaryContent(content);
+    assertThat(file).as("after a write to the file before").binaryContent().isEqualTo(content);
     assertUnchanged(blob);
 
     assertThat(guest.order("map")).isEqualTo("done");
-    assertThat(file).as("what the guest mapped").hasBinaryContent(written);
+    assertThat(file).as("what the guest mapped").binaryContent().isEqualTo(written);
     assertUnchanged(blob);
   }
 

@@ -76,7 +76,7 @@ class ReadyCopyPolicyTest {
     prepare("vm-2", "");
 
     assertThat(placed(PlacementMethod.READY)).isEqualTo(1);
-    assertThat(service.vmRoot.resolve("vm-2/rootfs.ext4")).hasBinaryContent(IMAGE);
+    assertThat(service.vmRoot.resolve("vm-2/rootfs.ext4")).binaryContent().isEqualTo(IMAGE);
     awaitReady(1);
   }
 
@@ -96,7 +96,7 @@ class ReadyCopyPolicyTest {
     var unused = service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("image").build());
 
     awaitReady(0);
-    assertThat(service.vmRoot.resolve("vm-1/rootfs.ext4")).hasBinaryContent(IMAGE);
+    assertThat(service.vmRoot.resolve("vm-1/rootfs.ext4")).binaryContent().isEqualTo(IMAGE);
   }
 
   @Test
