@@ -22,9 +22,11 @@ check_machine() {
 # Loop-mounted XFS stands for full and frozen disks and for reflinks. libfaketime gives each node its own wall clock,
 # network namespaces with nftables give it a host, and strace makes its disk fail.
 install_packages() {
+  local browser=()
+  ! is_chosen clients || browser=(chromium chromium-driver)
   apt-get update -qq
   apt_install e2fsprogs fdisk xfsprogs mount curl wget procps faketime iproute2 nftables strace jq python3 python3-venv openssl systemd \
-    prometheus chromium chromium-driver ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
+    prometheus "${browser[@]}" ansible-core ansible-lint docker-registry skopeo umoci busybox-static \
     qemu-system-x86 qemu-utils qemu-block-extra mmdebstrap kmod cpio lz4 xz-utils zstd tinyproxy-bin shellcheck flake8 \
     protobuf-compiler libprotobuf-dev systemd-container openssh-client lintian
 }
