@@ -90,13 +90,22 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"nothing", "undelete period", "backup", "deleted save", "erased save"})
+  @ValueSource(
+      strings = {
+        "nothing",
+        "undelete period",
+        "backup",
+        "deleted save",
+        "erased save",
+        "template of an erased save"
+      })
   void repeatedErasureSparesTheFileOfANewerImage(String keeper) throws Exception {
     options.putAll(Map.of("BACKUP_INTERVAL", "10s", "UNDELETE_WINDOW", "10s"));
     restartWith(Map.of());
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
-    node.run("set", "upload", "--id=old", image.toString());
+    String snapshot = "--snapshot=" + keeper.startsWith("template");
+    node.run("set", "upload", "--id=old", snapshot, image.toString());
     Path blob = blobWith("uploaded twice");
     node.run("vm", "create", "web", "--from=old");
     if (keeper.equals("backup")) {
@@ -112,9 +121,9 @@ class DeletionDrillsTest extends DrillFixture {
     options.put("GC_ENABLED", "false");
     Instant nextSecond = Instant.now().plusSeconds(1);
     Path early = copyOf(REGISTRY);
-    node.run("set", "upload", "--id=new", image.toString());
+    node.run("set", "upload", "--id=new", snapshot, image.toString());
     node.run("vm", "delete", "web", "--erase");
-    if (keeper.equals("erased save")) {
+    if (keeper.endsWith("erased save")) {
       node.run("vm", "delete", "worker", "--erase");
     }
     soon(() -> assertThat(Instant.now()).isAfter(nextSecond));
@@ -124,6 +133,52 @@ class DeletionDrillsTest extends DrillFixture {
     if (keeper.equals("backup")) {
       forgetTheBackup();
     }
+
+    assertThatOnlyASweepDeletes(blob);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"--erase=true", "--erase=false"})
+  void deletionAfterARecoverySparesTheFileOfANewerImage(String how) throws Exception {
+    options.put("UNDELETE_WINDOW", "0s");
+    Path image = nothing();
+    Files.writeString(image.resolve("disk"), "uploaded twice");
+    node.run("set", "upload", "--id=old", image.toString());
+    Path blob = blobWith("uploaded twice");
+    node.run("vm", "create", "web", "--from=old");
+    node.run("asset", "delete", "old", "--now");
+    Path early = copyOf(REGISTRY);
+    node.run("set", "upload", "--id=new", image.toString());
+    createVms("newer");
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+
+    node.run("vm", "delete", "web", how);
+
+    assertThatOnlyASweepDeletes(blob);
+  }
+
+  /** The record that undeletes the VM may not have been replicated yet. */
+  @Test
+  void undeletePeriodThatEndsBeforeTheRecoverySparesTheSave() throws Exception {
+    options.put("UNDELETE_WINDOW", "20s");
+    restartWith(Map.of());
+    Path template = nothing();
+    Files.writeString(template.resolve("disk"), "uploaded twice");
+    node.run("set", "upload", "--id=old", "--snapshot", template.toString());
+    Path blob = blobWith("uploaded twice");
+    node.run("vm", "create", "web", "--from=old");
+    String save = state("web").getHead().getId();
+    node.run("asset", "delete", "old", "--now");
+    node.run("vm", "delete", "web");
+    soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+    Path early = copyOf(REGISTRY);
+    restartWith(Map.of(REGISTRY, nothing()));
+    recover(""); // the earlier registry no longer owns the store
+
+    restartWith(Map.of(REGISTRY, early));
+    soon(() -> assertThat(node.run("asset", "deleted")).doesNotContain(save));
+    recover("");
 
     assertThatOnlyASweepDeletes(blob);
   }

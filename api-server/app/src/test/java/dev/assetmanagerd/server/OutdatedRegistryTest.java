@@ -14,6 +14,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a cluster does before it has seen the newest records must not cost newer data. */
 @Tag("slow")
@@ -39,14 +41,20 @@ class OutdatedRegistryTest extends DrillFixture {
     assertThat(intactSaves("reused")).isEqualTo(saves);
   }
 
-  @Test
-  void secondHistoryWithADamagedEndKeepsItsNewestIntactSave() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void secondHistoryWithADamagedEndKeepsItsNewestIntactSave(boolean arrivesLast) throws Exception {
     createVms("web");
     Path early = copyOf(STORE);
     String intact = run("web", "1");
     Path last = live(STORE).relativize(blob(asset(run("web", "2"))));
     Path late = copyOf(STORE);
     Files.delete(late.resolve(last));
+    Path earlier = live(STORE).relativize(blob(asset(intact)));
+    Path delayed = nothing().resolve("manifest");
+    if (arrivesLast) {
+      Files.move(late.resolve(earlier), delayed);
+    }
     failOverTo(early);
     newHost();
     String own = run("web", "second site");
@@ -54,6 +62,10 @@ class OutdatedRegistryTest extends DrillFixture {
     deliver(late);
     change("Restore", "web", "'checkpoint': '" + own + "'");
     run("web", "later");
+    if (arrivesLast) {
+      Files.move(delayed, late.resolve(earlier));
+      deliver(late);
+    }
 
     assertThat(intactSaves("web")).contains(intact);
   }

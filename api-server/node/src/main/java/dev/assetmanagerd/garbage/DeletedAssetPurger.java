@@ -26,24 +26,27 @@ import org.slf4j.LoggerFactory;
  * <p>A registry that was rolled back or restored may list an asset as deleted although it was
  * undeleted later. Both need a restart. So while the registry is in doubt, deletions from before
  * this process started are held until somebody requests a sweep. Recovery records protect the saves
- * of VMs, so those are held only after a recovery: newer images and late forks can share their
- * blobs.
+ * of VMs, so those are held only while a recovery may be due, and after one: newer images and late
+ * forks can share their blobs.
  */
 final class DeletedAssetPurger {
   private static final Logger log = LoggerFactory.getLogger(DeletedAssetPurger.class);
 
   private final RegistryAccess registry;
   private final BooleanSupplier inDoubt;
-  private final BooleanSupplier recovered;
+  private final BooleanSupplier outdated;
   private final long startedAt;
 
   /** The last deletion that was held. For the reaper's thread. */
   private @Nullable Deletion lastHeld;
 
-  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt, BooleanSupplier recovered) {
+  /** Whether saves were among the deletions that {@link #lastHeld} has passed. */
+  private boolean heldSaves;
+
+  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt, BooleanSupplier outdated) {
     this.registry = node.registry();
     this.inDoubt = inDoubt;
-    this.recovered = recovered;
+    this.outdated = outdated;
     this.startedAt = node.clock().instant().getEpochSecond();
   }
 
@@ -52,7 +55,11 @@ final class DeletedAssetPurger {
     if (!mayHold()) {
       return purge(term, "");
     }
-    boolean afterRecovery = recovered.getAsBoolean();
+    boolean holdsSaves = outdated.getAsBoolean();
+    if (heldSaves && !holdsSaves) {
+      lastHeld = null;
+    }
+    heldSaves = holdsSaves;
     List<Deletion> page = expired(lastHeld);
     for (Deletion deletion : page) {
       String id = deletion.record().getAsset().getId();
@@ -61,7 +68,7 @@ final class DeletedAssetPurger {
           view ->
               view.deleted().deletion(id, 0).isEmpty()
                   && view.deleted().ofId(id, Long.MAX_VALUE).stream()
-                      .noneMatch(one -> isHeld(view, one, afterRecovery)))) {
+                      .noneMatch(one -> isHeld(view, one, holdsSaves)))) {
         purge(term, id);
       } else {
         log.info("the deleted asset {} keeps its blob for now; gc sweep deletes it", id);
@@ -73,7 +80,7 @@ final class DeletedAssetPurger {
 
   /** The sizes of the blobs of held assets, by location, unless a live asset uses them too. */
   Map<String, Long> heldBlobs() {
-    boolean afterRecovery = recovered.getAsBoolean();
+    boolean holdsSaves = outdated.getAsBoolean();
     Map<String, Long> sizes = new HashMap<>();
     List<Deletion> page = mayHold() ? expired(null) : List.of();
     for (; !page.isEmpty(); page = expired(Iterables.getLast(page))) {
@@ -82,7 +89,7 @@ final class DeletedAssetPurger {
         if (asset.getBackend() != StorageBackend.STORAGE_BACKEND_HTTP
             && registry.<Boolean>readLocal(
                 view ->
-                    isHeld(view, deletion, afterRecovery)
+                    isHeld(view, deletion, holdsSaves)
                         && view.blobs().liveReferences(asset.getBackend(), asset.getLocation())
                             == 0)) {
           sizes.put(asset.getLocation(), asset.getSizeBytes());
@@ -111,7 +118,7 @@ final class DeletedAssetPurger {
     return deletion.record().getDeletedAt() < startedAt;
   }
 
-  private boolean isHeld(RegistryView view, Deletion deletion, boolean recovered) {
+  private boolean isHeld(RegistryView view, Deletion deletion, boolean holdsSaves) {
     Asset asset = deletion.record().getAsset();
     // A file stays as long as its set. A repeated erasure can have deleted it after the start.
     if (SetRows.isFile(asset) && view.deleted().isInDeletedSet(asset.getId())) {
@@ -122,7 +129,7 @@ final class DeletedAssetPurger {
         asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
             || !deletion.record().getSnapshot().getVm().isEmpty();
     boolean hasRecord = ofVm && view.erasures().isFormer(asset.getChecksum());
-    return predatesStart(deletion) && (!hasRecord || recovered);
+    return predatesStart(deletion) && (!hasRecord || holdsSaves);
   }
 
   private List<Deletion> expired(@Nullable Deletion after) {

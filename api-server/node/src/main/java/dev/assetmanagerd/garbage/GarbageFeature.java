@@ -15,6 +15,7 @@ import dev.assetmanagerd.leader.JobSchedule;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.RecoveryService;
+import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.recovery.VmRecovery;
 import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
 import dev.assetmanagerd.settings.GarbageOptions;
@@ -52,9 +53,12 @@ public final class GarbageFeature {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", DeletionWorker.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
+    StoreOwnership ownership = recoveryRecords.ownership();
     DeletedAssetPurger expired =
         new DeletedAssetPurger(
-            node, inDoubt(options, recoveryRecords), recoveryRecords.ownership()::keepsOrphans);
+            node,
+            inDoubt(options, recoveryRecords),
+            () -> !recoveryRecords.reconciler().isCurrent() || ownership.keepsOrphans());
     this.reaper = node.leaderJob("asset-reaper", JobSchedule.every(REAPER_INTERVAL));
     reaper.start(
         new DeletionWorker(

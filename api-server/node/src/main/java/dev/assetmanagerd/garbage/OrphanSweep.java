@@ -20,6 +20,7 @@ import io.grpc.Deadline;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
@@ -223,8 +224,11 @@ final class OrphanSweep {
     } else if (!plan.asked()) {
       condemnOnSchedule(plan, found, report, check);
     } else {
-      report.orphans(expired.heldBlobs());
+      Map<String, Long> held = expired.heldBlobs();
+      report.orphans(held);
       expired.purgeAll(plan.term(), check);
+      // After a recovery, purging leaves the blobs of images in the store.
+      orphans.condemn(plan.term(), held, new SweepReport(), check);
       orphans.condemn(plan.term(), found.orphans(), report, check);
       if (ownership.keepsOrphans() && !leavesYounger(found, check)) {
         ownership.keepOrphans(false);

@@ -119,6 +119,7 @@ final class RecoverableSaves {
   /**
    * The second history of a diverged VM ends in a checkpoint. If that is damaged, the intact save
    * before it becomes a checkpoint too, or retention would delete all that is left of the history.
+   * So do the damaged saves in between, whose blobs may still arrive.
    */
   VmNote withIntactCheckpoints(VmNote state) throws IOException {
     if (!state.getRecord().getDiverged()) {
@@ -130,12 +131,12 @@ final class RecoverableSaves {
     for (int i = 1; i < saves.size(); i++) {
       DeletedRecord save = saves.get(i);
       boolean named = RecoveryRecordMerge.isCheckpoint(save);
-      if (needed && isIntact(save) && !named) {
-        changed
-            .getSavesBuilder(i)
-            .getSnapshotBuilder()
-            .getNoteBuilder()
-            .setCheckpoint("intact " + Instant.ofEpochSecond(save.getAsset().getCreatedAt()));
+      if (needed && !named) {
+        String name =
+            isIntact(save)
+                ? "intact " + Instant.ofEpochSecond(save.getAsset().getCreatedAt())
+                : "damaged " + save.getSnapshot().getNumber();
+        changed.getSavesBuilder(i).getSnapshotBuilder().getNoteBuilder().setCheckpoint(name);
       }
       needed = !isIntact(save) && (needed || named);
     }

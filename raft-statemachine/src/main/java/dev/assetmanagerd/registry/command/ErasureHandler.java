@@ -234,7 +234,7 @@ final class ErasureHandler {
     List<SetMember> ofDeletedSaves =
         purgeDeletedSaves(name, covered ? rows.former(name) : erasure.getLocationsList(), time);
     if (thorough) {
-      members.addAll(purgeLooseImageFiles(ofDeletedSaves, time));
+      members.addAll(purgeLooseFiles(ofDeletedSaves, time));
     }
     delete(
         vms.snapshots().of(name).stream()
@@ -303,17 +303,16 @@ final class ErasureHandler {
   }
 
   /**
-   * Purges the deleted files of images that no set lists any more, and returns their blobs.
-   * Otherwise, the end of their undelete period would delete those.
+   * Purges the deleted files that no set lists any more, and returns their blobs. Otherwise, the
+   * end of their undelete period would delete those.
    */
-  private List<String> purgeLooseImageFiles(List<SetMember> members, EntryContext time) {
+  private List<String> purgeLooseFiles(List<SetMember> members, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     List<String> locations = new ArrayList<>();
     for (SetMember member : members) {
       for (DeletedAssetRows.Deletion file : deleted.ofId(member.getAssetId(), Long.MAX_VALUE)) {
         Asset asset = file.record().getAsset();
-        if (asset.getType() == AssetType.ASSET_TYPE_SET_FILE
-            && !deleted.isInDeletedSet(asset.getId())) {
+        if (SetRows.isFile(asset) && !deleted.isInDeletedSet(asset.getId())) {
           undeletes.purge(deleted, file, time);
           locations.add(asset.getLocation());
         }

@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.table.blob;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -113,7 +114,8 @@ public final class BlobsKeptForBackups {
     // Record the blob for backups even if it is reserved, because that upload may fail.
     boolean needed =
         keepForBackups(backend, location, time.formatLevel())
-            || blobs.reserved(backend, location, time.clockMillis());
+            || blobs.reserved(backend, location, time.clockMillis())
+            || awaitsSweep(location, time);
     if (!needed) {
       blobs.condemn(backend, location);
     }
@@ -124,7 +126,22 @@ public final class BlobsKeptForBackups {
   public boolean goesWithDeleted(int backend, String location, EntryContext time) {
     return !isOfOthers(backend, location)
         && !anyBackup(time.formatLevel())
-        && !blobs.reserved(backend, location, time.clockMillis());
+        && !blobs.reserved(backend, location, time.clockMillis())
+        && !awaitsSweep(location, time);
+  }
+
+  /**
+   * After a recovery, an image that the registry lacks may have the blob of any other image. So
+   * only a sweep, which lists such blobs first, or an erasure deletes them.
+   */
+  private boolean awaitsSweep(String location, EntryContext time) {
+    return time.has(FormatFeature.SPARED_BLOBS)
+        && BlobName.parse(location).filter(name -> !name.isUnique()).isPresent()
+        && new VmRows(sql, time)
+            .recoveryRecords()
+            .owner()
+            .filter(StoreOwner::getKeepsOrphans)
+            .isPresent();
   }
 
   /** Whether a completed or running backup exists. */
