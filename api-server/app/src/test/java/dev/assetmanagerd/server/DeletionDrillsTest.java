@@ -158,6 +158,27 @@ class DeletionDrillsTest extends DrillFixture {
     assertThatOnlyASweepDeletes(blob);
   }
 
+  /** These have unique locations, like the files of saves. */
+  @Test
+  void deletionAfterARecoverySparesTheBlobsOfAPackedTemplate() throws Exception {
+    Path template = nothing();
+    Files.writeString(template.resolve("disk"), "uploaded twice");
+    node.run("set", "upload", "--id=old", "--snapshot", "--packed", template.toString());
+    Path blob = blob(asset("old"));
+    assertThat(blob.getFileName().toString()).containsPattern("\\.\\d{9}$");
+    Path early = copyOf(REGISTRY);
+    createVms("newer");
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+
+    node.run("asset", "delete", "old", "--now");
+
+    soon(
+        () ->
+            assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))
+                .contains(String.valueOf(blob.getFileName())));
+  }
+
   /** The record that undeletes the VM may not have been replicated yet. */
   @Test
   void undeletePeriodThatEndsBeforeTheRecoverySparesTheSave() throws Exception {
@@ -172,12 +193,14 @@ class DeletionDrillsTest extends DrillFixture {
     node.run("asset", "delete", "old", "--now");
     node.run("vm", "delete", "web");
     soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+    node.run("asset", "delete", "base.set"); // its period ends just after that of the save
+    assertThat(node.run("asset", "deleted")).contains("base.set");
     Path early = copyOf(REGISTRY);
     restartWith(Map.of(REGISTRY, nothing()));
     recover(""); // the earlier registry no longer owns the store
 
     restartWith(Map.of(REGISTRY, early));
-    soon(() -> assertThat(node.run("asset", "deleted")).doesNotContain(save));
+    soon(() -> assertThat(node.run("asset", "deleted")).doesNotContain("base.set"));
     recover("");
 
     assertThatOnlyASweepDeletes(blob);

@@ -215,7 +215,7 @@ final class DeletionHandler {
     boolean freed =
         command.getUndeleteMillis() > 0
             ? keepForUndelete(asset.build(), command, time) && marked.getKept()
-            : kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+            : kept.condemnUnlessNeeded(asset, time);
     if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
@@ -276,7 +276,7 @@ final class DeletionHandler {
     sql.updateOne(PURGE, asset.getId());
     counters.assetRemoved(
         asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
-    return kept.goesWithDeleted(asset.getBackendValue(), asset.getLocation(), time);
+    return kept.goesWithDeleted(asset, time);
   }
 
   /**

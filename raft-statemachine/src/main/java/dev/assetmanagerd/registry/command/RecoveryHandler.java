@@ -91,7 +91,13 @@ final class RecoveryHandler {
           "expected",
           "another call has changed the owner of the store meanwhile");
     }
-    recoveryRecords.setOwner(command.getNext());
+    StoreOwner.Builder next = command.getNext().toBuilder();
+    if (!next.getKeepsOrphans()) {
+      next.clearRecoveredAt();
+    } else if (next.getRecoveredAt() == 0 && time.has(FormatFeature.SPARED_BLOBS)) {
+      next.setRecoveredAt(time.wallSeconds());
+    }
+    recoveryRecords.setOwner(next.build());
     if (command.getNotesUnknown()) {
       recoveryRecords.doubtAll();
     }

@@ -270,6 +270,6 @@ final class UndeleteHandler {
   void purge(DeletedAssetRows rows, DeletedAssetRows.Deletion deletion, EntryContext time) {
     Asset asset = deletion.record().getAsset();
     rows.remove(deletion);
-    kept.condemnUnlessNeeded(asset.getBackendValue(), asset.getLocation(), time);
+    kept.condemnUnlessNeeded(asset, time);
   }
 }

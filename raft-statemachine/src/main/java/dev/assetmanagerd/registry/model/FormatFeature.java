@@ -105,7 +105,8 @@ public enum FormatFeature {
   REPEATED_IMPORTS(10),
   /**
    * When a backup expires, the images kept for it can be left in the store for a later sweep. This
-   * protects them if the registry is outdated. After a recovery, deleted images are left there too.
+   * protects them if the registry is outdated. After a recovery, deleted images and earlier saves
+   * are left there too.
    */
   SPARED_BLOBS(10),
 

@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry.table.blob;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.BlobName;
@@ -11,6 +12,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Records blobs that are kept only for backups.
@@ -107,7 +109,9 @@ public final class BlobsKeptForBackups {
    * it did. Files on web servers are never deleted.
    */
   @CanIgnoreReturnValue
-  public boolean condemnUnlessNeeded(int backend, String location, EntryContext time) {
+  public boolean condemnUnlessNeeded(AssetOrBuilder asset, EntryContext time) {
+    int backend = asset.getBackendValue();
+    String location = asset.getLocation();
     if (isOfOthers(backend, location) || new DeletedAssetRows(sql, time).holds(backend, location)) {
       return false;
     }
@@ -115,7 +119,7 @@ public final class BlobsKeptForBackups {
     boolean needed =
         keepForBackups(backend, location, time.formatLevel())
             || blobs.reserved(backend, location, time.clockMillis())
-            || awaitsSweep(location, time);
+            || awaitsSweep(asset, time);
     if (!needed) {
       blobs.condemn(backend, location);
     }
@@ -123,24 +127,29 @@ public final class BlobsKeptForBackups {
   }
 
   /** Whether purging the deleted assets that use a blob would also delete the blob. */
-  public boolean goesWithDeleted(int backend, String location, EntryContext time) {
+  public boolean goesWithDeleted(AssetOrBuilder asset, EntryContext time) {
+    int backend = asset.getBackendValue();
+    String location = asset.getLocation();
     return !isOfOthers(backend, location)
         && !anyBackup(time.formatLevel())
         && !blobs.reserved(backend, location, time.clockMillis())
-        && !awaitsSweep(location, time);
+        && !awaitsSweep(asset, time);
   }
 
   /**
-   * After a recovery, an image that the registry lacks may have the blob of any other image. So
-   * only a sweep, which lists such blobs first, or an erasure deletes them.
+   * After a recovery, an image or a fork that the registry lacks may have any blob from before it.
+   * So only a sweep, which lists such blobs first, or an erasure deletes them. Later saves get
+   * unique locations, whose blobs are deleted as usual.
    */
-  private boolean awaitsSweep(String location, EntryContext time) {
-    return time.has(FormatFeature.SPARED_BLOBS)
-        && BlobName.parse(location).filter(name -> !name.isUnique()).isPresent()
-        && new VmRows(sql, time)
-            .recoveryRecords()
-            .owner()
-            .filter(StoreOwner::getKeepsOrphans)
+  private boolean awaitsSweep(AssetOrBuilder asset, EntryContext time) {
+    Optional<StoreOwner> owner =
+        time.has(FormatFeature.SPARED_BLOBS)
+            ? new VmRows(sql, time).recoveryRecords().owner().filter(StoreOwner::getKeepsOrphans)
+            : Optional.empty();
+    return owner.isPresent()
+        && BlobName.parse(asset.getLocation())
+            .filter(
+                name -> !name.isUnique() || asset.getCreatedAt() <= owner.get().getRecoveredAt())
             .isPresent();
   }
 
