@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
@@ -69,6 +70,31 @@ class MergeRulesTest {
     accept(registry, first);
     accept(registry, pause("c", "a", set -> {}));
     assertThat(registry.rejection(last).getRule()).isEqualTo(Rule.RULE_CHANGED);
+  }
+
+  @Test
+  void saveThatWasBeingDeletedReturnsWithItsId() {
+    accept(registry, Commands.raiseFormatLevel(FormatFeature.RECOVERED_IDS.level()));
+    VmNote earlier = stateIn(registry);
+    accept(registry, pause("b", "a", set -> {}));
+    MarkDeleting.Builder deletion =
+        MarkDeleting.newBuilder().addAssetIds("a").setReason(MarkDeleting.Reason.REASON_REQUESTED);
+    assertThat(registry.apply(Command.newBuilder().setMarkDeleting(deletion).build()))
+        .allMatch(outcome -> outcome.getDeletionMarked().getMarkedCount() > 0);
+    VmNote.Builder merged = stateIn(registry).toBuilder().addAllSaves(earlier.getSavesList());
+    byte[] record = merged.addAllMembers(earlier.getMembersList()).build().toByteArray();
+    MergeVm.Builder merge =
+        MergeVm.newBuilder()
+            .setName("vm")
+            .setExpectedSequence(merged.getSequence())
+            .setPiece(ByteString.copyFrom(record))
+            .setSha256(Hashing.sha256().hashBytes(record).toString());
+
+    accept(registry, Command.newBuilder().setMergeVm(merge).build());
+
+    assertThat(stateIn(registry).getSavesList())
+        .map(save -> save.getAsset().getId())
+        .containsExactlyInAnyOrder("a", "b");
   }
 
   private static VmNote stateIn(TestRegistry registry) {

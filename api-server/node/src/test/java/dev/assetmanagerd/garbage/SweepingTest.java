@@ -320,20 +320,24 @@ class SweepingTest {
     }
     start(Map.of("UNDELETE_WINDOW", "1h", "GC_ENABLED", "" + collecting));
     service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId("k1").build());
+    age(assets.get(1).getLocation());
 
     service.registry.pass(Duration.ofHours(2));
     service.module.runLeaderJobs();
 
-    List<String> waiting = held ? List.of(assets.get(0).getLocation()) : List.of();
+    // After a detected rollback, later deletions wait too: a lost upload may have the same blob.
+    List<String> waiting =
+        assets.stream().limit(detected ? 2 : held ? 1 : 0).map(Asset::getLocation).toList();
     assertThat(service.filesInStore())
         .filteredOn(file -> !file.startsWith(".") && !file.equals(assets.get(2).getLocation()))
-        .isEqualTo(waiting);
+        .containsExactlyInAnyOrderElementsOf(waiting);
     assertThat(sweep(DRY_RUN).getOrphanBlobsList())
         .extracting(OrphanBlob::getLocation)
-        .isEqualTo(waiting);
+        .containsExactlyInAnyOrderElementsOf(waiting);
     sweep(SWEEP);
     service.module.runLeaderJobs();
-    assertThat(service.filesInStore()).doesNotContain(assets.get(0).getLocation());
+    assertThat(service.filesInStore())
+        .doesNotContain(assets.get(0).getLocation(), assets.get(1).getLocation());
   }
 
   @Test

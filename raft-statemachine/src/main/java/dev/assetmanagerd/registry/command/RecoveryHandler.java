@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.ConfirmNotes;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.PurgeAssets;
 import dev.assetmanagerd.log.v1.RecoverVm;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SetStoreOwner;
@@ -68,11 +69,13 @@ final class RecoveryHandler {
   private final Sql sql;
   private final RegistryCounters counters;
   private final UndeleteHandler undeletes;
+  private final DeletionHandler deletions;
 
   RecoveryHandler(HandlerContext context) {
     this.sql = context.sql();
     this.counters = context.counters();
     this.undeletes = new UndeleteHandler(context);
+    this.deletions = new DeletionHandler(context);
   }
 
   private Outcome setOwner(SetStoreOwner command, EntryContext time) {
@@ -223,6 +226,15 @@ final class RecoveryHandler {
   private String add(DeletedRecord record, EntryContext time) {
     Asset asset = record.getAsset();
     String id = asset.getId();
+    // The backup can be from the moment in which this very asset was being deleted.
+    if (time.has(FormatFeature.RECOVERED_IDS)
+        && AssetRows.find(sql, id)
+            .filter(old -> old.getStatus() == AssetStatus.ASSET_STATUS_DELETING)
+            .filter(old -> old.getBackend() == asset.getBackend())
+            .filter(old -> old.getLocation().equals(asset.getLocation()))
+            .isPresent()) {
+      var unused = deletions.purge(PurgeAssets.newBuilder().addAssetIds(id).build(), time);
+    }
     Optional<Asset.Builder> holder = AssetRows.find(sql, id);
     for (int number = 1; holder.isPresent() && !standsFor(holder.get(), record, time); number++) {
       id =

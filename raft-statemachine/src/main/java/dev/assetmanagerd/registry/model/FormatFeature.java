@@ -118,6 +118,8 @@ public enum FormatFeature {
 
   /** A recovery record also lists some saves that newer ones replaced, as a fallback. */
   REPLACED_SAVES(10),
+  /** A recovered save keeps its id, although the registry was deleting it. */
+  RECOVERED_IDS(10),
   /**
    * A reapplied erasure also covers a later revision of its VM, if all of the VM's saves predate
    * the erasure.
