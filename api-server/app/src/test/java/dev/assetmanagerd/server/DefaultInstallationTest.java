@@ -151,6 +151,10 @@ class DefaultInstallationTest {
       assertThatThrownBy(() -> wrong.run("asset", "upload", "--type=kernel", way, file))
           .hasMessageContaining("unavailable");
     }
+    run("asset upload --id other --type kernel " + file);
+    try (TestAgent stranded = new TestAgent(directory, "stranded", wrong).start()) {
+      soon(() -> assertThat(stranded.kernel("other")).asString().isEqualTo("new bytes"));
+    }
 
     soon(
         () -> {

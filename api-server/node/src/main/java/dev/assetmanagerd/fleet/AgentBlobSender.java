@@ -30,12 +30,14 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Sends the bytes of assets to agents, which have no access to the store. Unlike a download, this
  * takes no lease, so it writes nothing to the log. The agent verifies the bytes.
  *
  * @param expected whether a prefetch on this node brings a blob
+ * @param wrongStore why this node's store is not the cluster's, if it is not; does not block
  * @param readAgain whether a second fetch of a pack has begun, by its location
  */
 public record AgentBlobSender(
@@ -45,6 +47,7 @@ public record AgentBlobSender(
     CachedBlobStreams streams,
     SlowFetchWaiter slow,
     Predicate<Sha256> expected,
+    Supplier<Optional<String>> wrongStore,
     Cache<String, Boolean> readAgain)
     implements BlobServiceGrpc.AsyncService {
   /** The fetch goes on after this. The agent asks again, and reads the ranges as they arrive. */
@@ -56,7 +59,8 @@ public record AgentBlobSender(
       AssetBlockIndexes indexes,
       CachedBlobStreams streams,
       SlowFetchWaiter slow,
-      Predicate<Sha256> expected) {
+      Predicate<Sha256> expected,
+      Supplier<Optional<String>> wrongStore) {
     this(
         registry,
         files,
@@ -64,6 +68,7 @@ public record AgentBlobSender(
         streams,
         slow,
         expected,
+        wrongStore,
         CacheBuilder.newBuilder().maximumSize(10_000).build());
   }
 
@@ -101,6 +106,10 @@ public record AgentBlobSender(
     } catch (InterruptedIOException e) {
       if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
         throw AssetErrors.wrong(asset); // or the agent would ask until its time is over
+      }
+      Optional<String> mismatch = wrongStore.get();
+      if (mismatch.isPresent()) {
+        throw ApiErrors.unavailable(mismatch.get()); // the agent then asks another node
       }
       slow.watch(asset);
       return Optional.empty();

@@ -197,13 +197,18 @@ public final class BlobSources implements AutoCloseable {
   /** Opens a range at a node, and changes the node if that one has failed. */
   PeerBlobStream atNode(ReadCachedBlobRequest.Builder request, @Nullable BlobRangeRequest part)
       throws IOException {
+    String home = cluster.nodes().home();
     try {
-      return atNode(cluster.nodes().home(), request, part);
+      return atNode(home, request, part);
     } catch (NoSuchFileException | PeerBlobStream.BusyException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
       if (e.getCause() != null && !CallFailure.of(e.getCause()).isNodeFailure()) {
         throw e;
+      }
+      // A node that cannot use its store still answers pings.
+      if (Status.fromThrowable(e).getCode() == Status.Code.UNAVAILABLE) {
+        cluster.nodes().avoid(home);
       }
     }
     try {

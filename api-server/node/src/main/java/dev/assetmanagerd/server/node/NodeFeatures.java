@@ -217,7 +217,8 @@ record NodeFeatures(
                 forAssets.assets().indexes(),
                 cache.streamsForAgents(prefetcher),
                 new SlowFetchWaiter(node, forAssets.assets().files(), assets.fetchTimeout()),
-                prefetcher::expects)));
+                prefetcher::expects,
+                identity::mismatch)));
     cache.scrub(node, config, assets, blobs, copies);
     startBackups(node, resources, raft, forAssets.assets().recoveryRecords());
     ClusterFeature.start(
