@@ -197,7 +197,7 @@ class DeletionDrillsTest extends DrillFixture {
     assertThat(node.run("asset", "deleted")).contains("base.set");
     Path early = copyOf(REGISTRY);
     restartWith(Map.of(REGISTRY, nothing()));
-    recover(""); // the earlier registry no longer owns the store
+    recover(""); // takes the store from the copied registry
 
     restartWith(Map.of(REGISTRY, early));
     soon(() -> assertThat(node.run("asset", "deleted")).doesNotContain("base.set"));
