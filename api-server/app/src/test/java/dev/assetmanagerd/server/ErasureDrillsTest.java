@@ -25,6 +25,22 @@ class ErasureDrillsTest extends DrillFixture {
     assertThat(recover("")).containsEntry("web", "deleted");
   }
 
+  /** A success would be wrong, because the VM's record may still arrive from a replica. */
+  @Test
+  void erasureOfAVmThatOnlyAHostRemembersIsRefused() throws Exception {
+    ok(
+        node.call(
+            "assetmanagerd.vm.v1.OwnerService/SyncVm",
+            "{'name': 'web', 'claim': 7, 'step': 'STEP_RELEASE', 'owner': {'host': 'a', 'directory': '/vm'}}"
+                .replace('\'', '"')));
+
+    var erasure =
+        node.call("assetmanagerd.vm.v1.VmService/DeleteVm", "{\"name\": \"web\", \"erase\": true}");
+
+    assertThat(erasure.statusCode()).isEqualTo(404);
+    assertThat(reason(erasure)).isEqualTo("VM_NOT_FOUND");
+  }
+
   @Test
   void hostErasesTheSavesThatAnOutdatedRegistryNeverKnew() throws Exception {
     createVms("web");

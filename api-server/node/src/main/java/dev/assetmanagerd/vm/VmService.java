@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.call.errors.VmErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -176,6 +177,10 @@ public record VmService(
             recoveryRecords
                 .reconciler()
                 .catchUp(); // a fork that only the store knows may share its blobs
+            // An erasure would succeed, and miss a VM whose record has yet to reach the store.
+            if (!read(vms -> vms.rows().hasExisted(name))) {
+              throw VmErrors.unknown("name", name);
+            }
           }
           String uid = read(vms -> vms.checkedUid(name, request.getUid()));
           return propose(

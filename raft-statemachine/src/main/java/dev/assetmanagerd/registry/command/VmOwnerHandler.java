@@ -218,7 +218,7 @@ final class VmOwnerHandler {
                         .filter(landed -> landed.getPublication().equals(save.getPublication()))
                         .isEmpty())
             .toList();
-    boolean isNew = vms.find(name).isEmpty() || (old.getDeleted() && old.getDeletedRevision() == 0);
+    boolean isNew = !vms.hasExisted(name);
     if (isNew ? own.isEmpty() : old.getDeleted()) {
       return;
     }

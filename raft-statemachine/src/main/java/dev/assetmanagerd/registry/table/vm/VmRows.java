@@ -135,6 +135,11 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return find(name).orElse(VmRecord.getDefaultInstance());
   }
 
+  /** Whether a VM has ever had this name. A record that only lists ended claims does not count. */
+  public boolean hasExisted(String name) {
+    return find(name).filter(vm -> !vm.getDeleted() || vm.getDeletedRevision() != 0).isPresent();
+  }
+
   /** Returns a VM's revision. It is at least 1, because callers send 0 for "unknown". */
   public long revision(String name) {
     return Math.max(1, get(name).getRevision());
