@@ -40,7 +40,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
             new Step("move the store", this::move),
             new Step("erase a VM", this::erase),
             new Step("interrupt a command", this::interrupt),
-            new Step("deliver late objects", () -> site.store.deliver(script.below(101))),
+            new Step("deliver late objects", () -> deliver(script.below(101))),
             new Step("run the VMs", this::tryToRun));
     for (Step step : script.shuffled(steps).subList(0, 6)) {
       script.play(step);
@@ -170,6 +170,18 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
     }
   }
 
+  /**
+   * A sweep takes the blobs of a save whose record is still on its way, as the manual warns, and
+   * deletes them in the background. If the record arrived meanwhile, the save would seem intact for
+   * a moment.
+   */
+  private void deliver(int percent) throws IOException {
+    if (site.store.isLagging()) {
+      Script.await("the node has deleted what it has marked", () -> !site.node.isDeleting());
+    }
+    site.store.deliver(percent);
+  }
+
   private void move() throws Exception {
     if (site.commands.beginMove().send().isOk()) {
       if (script.oneIn(3)) {
@@ -225,7 +237,7 @@ record Incident(Script script, Site site, RegistryFault registry, StoreFault sto
   }
 
   private void finish() throws IOException {
-    site.store.deliver(100);
+    deliver(100);
     site.oracle.checkStore();
     recover();
     site.commands.repair().ok();

@@ -1,8 +1,10 @@
 package dev.assetmanagerd.simulation;
 
+import com.google.common.base.Ascii;
 import com.google.common.base.Stopwatch;
 import com.google.common.base.Strings;
 import com.google.common.base.Throwables;
+import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
@@ -20,6 +22,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
@@ -38,6 +41,7 @@ final class Script {
 
   private static final long FIRST_SEED = Long.getLong("simulation.seed", CI_SEED.orElse(1L));
   private static final int ROUNDS_AT_ONCE = 4;
+  private static final int LINES_IN_FAILURE = 200;
 
   interface Action {
     void run() throws Exception;
@@ -110,15 +114,23 @@ final class Script {
       return "";
     } catch (Exception | AssertionError e) {
       String failure =
-          "%nRepeat with %s=%d and -Dsimulation.rounds=1%nFAILED: %s%s"
+          "%nRepeat with %s=%d and -Dsimulation.rounds=1%nFAILED: %s"
               .formatted(
                   CI_SEED.isPresent() ? "CI_SEED" : "-Dsimulation.seed",
                   seed,
-                  Throwables.getStackTraceAsString(e), // first, because CI shortens long messages
-                  String.join("\n", lines));
-      System.out.println(failure); // at once, because the other rounds may take long
-      return failure;
+                  Throwables.getStackTraceAsString(e));
+      // At once, because the other rounds may take long.
+      System.out.println(failure + String.join("\n", lines));
+      return failure + lastLines();
     }
+  }
+
+  /** CI keeps only the start of a long message, so this has the newest line first. */
+  private String lastLines() {
+    return Lists.reverse(List.copyOf(lines)).stream()
+        .limit(LINES_IN_FAILURE)
+        .map(line -> Ascii.truncate(line, 240, "..."))
+        .collect(Collectors.joining("\n", "The last lines of the log, the newest first:\n", "\n"));
   }
 
   <T> List<T> shuffled(Collection<T> items) {

@@ -85,6 +85,18 @@ final class SimulatedNode implements Callee, AutoCloseable {
     return health("applied_index");
   }
 
+  /** Whether blobs are marked for deletion, and the node may delete them. Needs the metrics. */
+  boolean isDeleting() throws Exception {
+    URI uri =
+        URI.create(
+            "http://127.0.0.1:%s/metrics"
+                .formatted(environment.get(PREFIX + "OTEL_PROMETHEUS_PORT")));
+    String metrics =
+        HTTP.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString()).body();
+    return metrics.contains("\nassetmanager_store_owned 1")
+        && !metrics.contains("\nassetmanager_blobs_condemned 0");
+  }
+
   private long health(String field) throws Exception {
     return JsonParser.parseString(http("GET", "/health", ByteString.EMPTY).body())
         .getAsJsonObject()

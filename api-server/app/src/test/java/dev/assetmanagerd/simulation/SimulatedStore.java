@@ -88,6 +88,10 @@ final class SimulatedStore {
     deliver(script.below(100));
   }
 
+  boolean isLagging() {
+    return !late.isEmpty();
+  }
+
   void deliver(int percent) throws IOException {
     for (int left = late.size() * percent / 100; left > 0; left--) {
       Path name = late.remove();

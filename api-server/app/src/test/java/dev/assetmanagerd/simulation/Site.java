@@ -38,6 +38,7 @@ final class Site implements AutoCloseable {
     this.root = root;
     this.store = new SimulatedStore(script, root.resolve("store"));
     this.node = parts.add(newNode("node"));
+    node.set("OTEL_PROMETHEUS_ENABLED", "true");
     this.commands = new StoreCommands(script, node, store);
     this.oracle = new RecoveryOracle(store);
   }
