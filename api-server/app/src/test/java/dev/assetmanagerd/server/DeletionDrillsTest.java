@@ -193,17 +193,34 @@ class DeletionDrillsTest extends DrillFixture {
     node.run("asset", "delete", "old", "--now");
     node.run("vm", "delete", "web");
     soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+    Path later = Files.writeString(nothing().resolve("later"), "deleted after the restart");
+    node.run("asset", "upload", "--id=later", "--type=disk-image", later.toString());
     node.run("asset", "delete", "base.set"); // its period ends just after that of the save
     assertThat(node.run("asset", "deleted")).contains("base.set");
     Path early = copyOf(REGISTRY);
     restartWith(Map.of(REGISTRY, nothing()));
     recover(""); // takes the store from the copied registry
 
+    options.put("UNDELETE_WINDOW", "1s");
     restartWith(Map.of(REGISTRY, early));
     soon(() -> assertThat(node.run("asset", "deleted")).doesNotContain("base.set"));
+    // The purge goes by the end of the period, so it comes to the save before this asset.
+    double unpurged = unpurgedAssets();
+    node.run("asset", "delete", "later");
+    soon(() -> assertThat(unpurgedAssets()).isLessThanOrEqualTo(unpurged));
     recover("");
 
     assertThatOnlyASweepDeletes(blob);
+  }
+
+  private double unpurgedAssets() throws Exception {
+    String name = "assetmanager_deleted_assets ";
+    return node.get(node.metricsPort, "/metrics")
+        .body()
+        .lines()
+        .filter(line -> line.startsWith(name))
+        .map(line -> Double.valueOf(line.substring(name.length())))
+        .collect(onlyElement());
   }
 
   private Path blobWith(String content) throws IOException {
