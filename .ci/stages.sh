@@ -102,7 +102,19 @@ stage_lint() {
   [[ ! -e $work/proto ]] || cp -r "$work/proto" "$work/lint/proto/target/classes"
   cd "$work/lint" || return
   [[ -e proto/target/classes ]] || { mvn -B -ntp -q compile -pl proto && rm -r proto/target/{maven-status,generated-sources}; }
-  mvn -B -ntp -Plint -Dproto.compiled test-compile
+  mvn -B -ntp -q spotless:check
+  maven_with_error_prone -B -ntp -Plint -Dproto.compiled -Dspotless.check.skip -T1 test-compile
+}
+
+# Maven loads Error Prone again for each compilation, and so the JVM compiles it again. On the class path of the JVM, it is
+# loaded once, which halves the time. The mvn script has no option for that.
+maven_with_error_prone() { # OPTION...
+  local log=$work/error-prone.log jars home
+  mvn -B -ntp -X -Plint -Dspotless.check.skip compile -pl storage/base >"$log" || { grep ERROR "$log"; return 1; }
+  jars=$(grep -oP -m 1 -- '-processorpath \K\S+' "$log")
+  home=$(grep -oP -m 1 'Maven home: \K.*' "$log")
+  "${JAVA_HOME:+$JAVA_HOME/bin/}java" @.mvn/jvm.config -cp "$home/boot/*:$jars" -Dclassworlds.conf="$home/bin/m2.conf" \
+    -Dmaven.home="$home" -Dmaven.multiModuleProjectDirectory="$PWD" org.codehaus.plexus.classworlds.launcher.Launcher "$@"
 }
 
 is_chosen() { [[ " $chosen " == *" $1 "* ]]; }
