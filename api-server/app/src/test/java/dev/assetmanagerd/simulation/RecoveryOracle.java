@@ -18,8 +18,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The first two guarantees of docs/operations/disaster-recovery.md. It knows the true ancestry of
- * every save, whichever cluster made it, and reads the store directly.
+ * The first two guarantees of {@link RecoverySimulationTest}. It knows the true ancestry of every
+ * save, whichever cluster made it, and reads the store directly.
  */
 final class RecoveryOracle {
   static final int KEEP = 2;

@@ -20,8 +20,15 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks the three guarantees of docs/operations/disaster-recovery.md on real agents and nodes. Any
- * eight consecutive seeds combine each fault of the registry with each fault of the store.
+ * Checks three guarantees of disaster recovery on real agents and nodes:
+ *
+ * <ol>
+ *   <li>A save that retention keeps, and that is intact in the store, stays intact and is listed.
+ *   <li>A VM resumes an older save than the store has only if somebody has chosen it.
+ *   <li>A host keeps its VM, and its saves until the store has them.
+ * </ol>
+ *
+ * <p>Any eight consecutive seeds combine each fault of the registry with each fault of the store.
  */
 @Tag("slow")
 @Tag("process-state")
