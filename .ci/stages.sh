@@ -107,7 +107,7 @@ stage_lint() {
 }
 
 # Maven loads Error Prone again for each compilation, and so the JVM compiles it again. On the class path of the JVM, it is
-# loaded once, which halves the time. The mvn script has no option for that.
+# loaded once, which saves a third of the time. The mvn script has no option for that.
 maven_with_error_prone() { # OPTION...
   local log=$work/error-prone.log jars home
   mvn -B -ntp -X -Plint -Dspotless.check.skip compile -pl storage/base >"$log" || { grep ERROR "$log"; return 1; }
