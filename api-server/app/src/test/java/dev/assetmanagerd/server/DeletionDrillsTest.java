@@ -4,20 +4,28 @@ import static com.google.common.collect.MoreCollectors.onlyElement;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Sets;
 import com.google.common.hash.Hashing;
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.storage.blob.QuarantineName;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
+import java.util.Set;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Automatic deletion must leave what a recovery needs, and an erasure must leave nothing. */
@@ -49,6 +57,29 @@ class DeletionDrillsTest extends DrillFixture {
     node.run("vm", "restore", "web", arrived);
     newHost();
     assertThat(resumed("web")).endsWith("web arrived");
+  }
+
+  @Test
+  void sweepAfterAFailoverWaitsForTheRecordOfAnOldSave() throws Exception {
+    createVms("web");
+    Path earlyRecords = copyOf(STORE).resolve(".notes");
+    run("web", "late");
+    Path replica = copyOf(STORE);
+    Path lateRecords = Files.move(replica.resolve(".notes"), nothing().resolve(".notes"));
+    copy(earlyRecords, replica.resolve(".notes"));
+    assertThat(exec("find", replica.toString(), "-exec", "touch", "-d", "2 days ago", "{}", "+"))
+        .isZero();
+    restartWith(Map.of(REGISTRY, nothing(), STORE, replica));
+    recover(RELEASE);
+
+    var sweep =
+        ask("garbage.v1.GarbageService/SweepOrphans", "{}", SweepOrphansResponse.newBuilder());
+    copy(lateRecords.resolve("vms"), live(STORE).resolve(".notes/vms"));
+
+    assertThat(sweep.getOrphanBlobsList()).isEmpty();
+    assertThat(sweep.getWarningsList()).singleElement().asString().contains("--min-age 1s");
+    newHost();
+    assertThat(resumed("web")).endsWith("web late");
   }
 
   @Test
@@ -138,23 +169,26 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"--erase=true", "--erase=false"})
-  void deletionAfterARecoverySparesTheFileOfANewerImage(String how) throws Exception {
+  @CsvSource({"false, false", "true, false", "true, true"})
+  void deletionAfterARecoverySparesTheBlobsOfANewerUpload(boolean erase, boolean snapshot)
+      throws Exception {
     options.put("UNDELETE_WINDOW", "0s");
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
-    node.run("set", "upload", "--id=old", image.toString());
+    node.run("set", "upload", "--id=old", "--snapshot=" + snapshot, image.toString());
     Path blob = blobWith("uploaded twice");
     node.run("vm", "create", "web", "--from=old");
     node.run("asset", "delete", "old", "--now");
     Path early = copyOf(REGISTRY);
-    node.run("set", "upload", "--id=new", image.toString());
+    node.run("set", "upload", "--id=new", "--snapshot=" + snapshot, image.toString());
+    Path manifest = blob(asset("new"));
     createVms("newer");
     restartWith(Map.of(REGISTRY, early));
     recover("");
 
-    node.run("vm", "delete", "web", how);
+    node.run("vm", "delete", "web", "--erase=" + erase);
 
+    assertThat(manifest).exists();
     assertThatOnlyASweepDeletes(blob);
   }
 
@@ -177,6 +211,56 @@ class DeletionDrillsTest extends DrillFixture {
         () ->
             assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))
                 .contains(String.valueOf(blob.getFileName())));
+  }
+
+  @Test
+  void erasureAfterARecoverySparesAPackedTemplateButNothingThatAGuestWrote() throws Exception {
+    Path template = nothing();
+    Files.writeString(template.resolve("disk"), "uploaded twice");
+    createVms("origin");
+    Set<Path> secret = newBlobs(() -> run("origin", "secret"));
+    secret.remove(blob(asset(state("origin").getHead().getId())));
+    node.run("vm", "create", "fork", "--from=vm:origin");
+    Set<Path> shared =
+        newBlobs(
+            () ->
+                node.run(
+                    "set", "upload", "--id=old", "--snapshot", "--packed", template.toString()));
+    node.run("vm", "create", "web", "--from=old");
+    node.run("vm", "create", "deleted", "--from=old");
+    restartWith(Map.of(STORE, copyOf(STORE), REGISTRY, nothing()));
+    recover("");
+    String save = state("deleted").getHead().getId();
+    node.run("vm", "delete", "deleted");
+    soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+
+    for (String vm : List.of("origin", "fork", "web", "deleted", "web", "deleted")) {
+      node.run("vm", "delete", vm, "--erase");
+    }
+
+    assertThat(secret).isNotEmpty().noneMatch(Files::exists);
+    assertThat(shared).hasSize(2).allMatch(Files::exists);
+    soon(
+        () -> {
+          node.run("gc", "sweep", "--min-age=1s", "--allow-empty-registry");
+          assertThat(shared).noneMatch(Files::exists);
+        });
+  }
+
+  private Set<Path> newBlobs(Callable<?> action) throws Exception {
+    Set<Path> before = blobs();
+    action.call();
+    return new HashSet<>(Sets.difference(blobs(), before));
+  }
+
+  private Set<Path> blobs() throws IOException {
+    Set<Path> blobs = new HashSet<>();
+    try (DirectoryStream<Path> parts = Files.newDirectoryStream(live(STORE), "[0-9a-f][0-9a-f]")) {
+      for (Path part : parts) {
+        blobs.addAll(MoreFiles.listFiles(part));
+      }
+    }
+    return blobs;
   }
 
   /** The record that undeletes the VM may not have been replicated yet. */
@@ -225,9 +309,9 @@ class DeletionDrillsTest extends DrillFixture {
 
   private Path blobWith(String content) throws IOException {
     String checksum = Hashing.sha256().hashString(content, StandardCharsets.UTF_8).toString();
-    try (Stream<Path> files = Files.walk(live(STORE))) {
-      return files.filter(file -> file.toString().contains(checksum)).collect(onlyElement());
-    }
+    return blobs().stream()
+        .filter(file -> file.toString().contains(checksum))
+        .collect(onlyElement());
   }
 
   private void forgetTheBackup() throws Exception {

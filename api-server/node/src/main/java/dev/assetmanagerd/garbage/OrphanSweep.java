@@ -19,6 +19,7 @@ import io.grpc.Context;
 import io.grpc.Deadline;
 import io.micrometer.core.instrument.Counter;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -43,6 +44,7 @@ final class OrphanSweep {
 
   private final RegistryAccess registry;
   private final LeaderJobs leader;
+  private final Clock clock;
   private final GarbageOptions options;
   private final OrphanBlobs orphans;
   private final MissingBlobs missing;
@@ -72,6 +74,7 @@ final class OrphanSweep {
     this.indexes = indexes;
     this.registry = node.registry();
     this.leader = node.leader();
+    this.clock = node.clock();
     this.options = options;
     this.orphans = orphans;
     this.missing = missing;
@@ -202,7 +205,11 @@ final class OrphanSweep {
     OrphanBlobs.Found found = orphans.find(plan.minAge(), check);
     // After the listing, so that a record which arrives meanwhile still protects its blobs.
     found.orphans().keySet().removeAll(reconciler.reconcileAll(plan.dryRun()).neededLocations());
-    if (plan.dryRun()) {
+    if (plan.asked() && isRecoveryYoungerThan(plan.minAge())) {
+      report.warn(
+          "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. If the store is complete, use --min-age 1s"
+              .formatted(DurationFormatter.text(plan.minAge().toSeconds())));
+    } else if (plan.dryRun()) {
       report.orphans(expired.heldBlobs());
       report.orphans(found.orphans());
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
@@ -234,6 +241,19 @@ final class OrphanSweep {
         ownership.keepOrphans(false);
       }
     }
+  }
+
+  /**
+   * A blob's own age does not show that its record has had time to arrive: a copy can keep the time
+   * of its original, and a replica can delete a VM's old record before it gets the new one.
+   */
+  private boolean isRecoveryYoungerThan(Duration minAge) {
+    long now = clock.instant().getEpochSecond();
+    // The shortest age never waits, even if the clock has been set back.
+    return registry
+        .readLocal(view -> view.recoveryRecords().unsweptSince())
+        .filter(recoveredAt -> Math.max(1, now - recoveredAt) < minAge.toSeconds())
+        .isPresent();
   }
 
   private void condemnOnSchedule(

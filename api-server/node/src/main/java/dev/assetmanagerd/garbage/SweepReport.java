@@ -43,6 +43,10 @@ final class SweepReport {
     }
   }
 
+  void warn(String text) {
+    response.addWarnings(text);
+  }
+
   void uploads(int count) {
     response.setEndedUploadCount(count);
   }

@@ -1,10 +1,10 @@
 package dev.assetmanagerd.registry.command;
 
 import static dev.assetmanagerd.registry.command.CommandType.command;
+import static dev.assetmanagerd.registry.command.VmBlobOrigins.isSecret;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -28,7 +28,6 @@ import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -113,12 +112,8 @@ final class ErasureHandler {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
-    // Files from before this time belong to the VM's template. Saves count too, because those of an
-    // imported VM predate its record.
-    long begin =
-        saves.stream()
-            .mapToLong(id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt())
-            .reduce(vm.getCreatedAt(), Math::min);
+    VmBlobOrigins origins = new VmBlobOrigins(sql, time, name);
+    long begin = origins.begin();
     boolean lasting = time.has(FormatFeature.LASTING_ERASURE);
     if (lasting) {
       // Erasing again also removes blobs that have reappeared in the store.
@@ -127,6 +122,7 @@ final class ErasureHandler {
           .ifPresent(
               last -> last.getLocationsList().forEach(location -> rows.addFormer(name, location)));
     }
+    Set<String> spared = origins.sharedWithLostUploads();
     purgeDeletedSaves(name, rows.former(name), time);
     delete(saves, time);
     Erasure.Builder erasure =
@@ -139,7 +135,11 @@ final class ErasureHandler {
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : rows.former(name)) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
-      if (eraseUnlessNeeded(backend, location, time)) {
+      boolean released = releaseUnlessNeeded(backend, location, time);
+      if (released && spared.contains(location)) {
+        rows.removeFormer(location); // or the next erasure would take it for a guest's data
+      } else if (released) {
+        condemn(backend, location);
         erasure.addLocations(location);
         if (lasting && (reserved || isRecent(location, time))) {
           erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
@@ -152,44 +152,6 @@ final class ErasureHandler {
       }
     }
     return erasure;
-  }
-
-  /**
-   * Returns the blobs that certainly hold what the VM's guest wrote. Any other blob may belong to a
-   * template or an image that a backup needs.
-   */
-  private Set<String> ownBlobs(VmRows vms, String name, EntryContext time) {
-    // Older saves may be those of an earlier VM with this name, and say nothing about this one.
-    long begin = vms.get(name).getCreatedAt();
-    Set<String> locations = new HashSet<>(new ErasureRows(sql, time).former(name));
-    locations.addAll(blobsOfMembers(vms, name, time));
-    locations.removeIf(location -> BlobName.parse(location).filter(BlobName::isUnique).isEmpty());
-    locations.removeIf(location -> !hasOnlySaveFilesSince(location, begin, time));
-    return locations;
-  }
-
-  /** Returns the blobs of all members of the VM's saves, including the files of its image. */
-  private List<String> blobsOfMembers(VmRows vms, String name, EntryContext time) {
-    SetRows sets = new SetRows(sql, time.formatLevel());
-    return vms.snapshots().of(name).stream()
-        .flatMap(save -> sets.members(AssetRows.find(sql, save).orElseThrow()).stream())
-        .map(Asset::getLocation)
-        .distinct()
-        .toList();
-  }
-
-  private boolean hasOnlySaveFilesSince(String location, long begin, EntryContext time) {
-    List<Asset> users = new ArrayList<>();
-    sql.list(
-            "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?",
-            row -> row.text(1),
-            location)
-        .forEach(id -> users.add(AssetRows.find(sql, id).orElseThrow().build()));
-    new DeletedAssetRows(sql, time)
-        .at(location)
-        .forEach(file -> users.add(file.record().getAsset()));
-    return !users.isEmpty()
-        && users.stream().allMatch(file -> isSecret(file) && file.getCreatedAt() >= begin);
   }
 
   private static boolean isRecent(String location, EntryContext time) {
@@ -224,9 +186,10 @@ final class ErasureHandler {
     }
     boolean thorough = time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
     boolean listsAllKept = erasure.getKeptLocationsCount() < MAX_KEPT_IN_STORE;
-    Set<String> own = covered && thorough && listsAllKept ? ownBlobs(vms, name, time) : Set.of();
+    VmBlobOrigins origins = new VmBlobOrigins(sql, time, name);
+    Set<String> own = covered && thorough && listsAllKept ? origins.writtenByGuest() : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
-    List<String> members = new ArrayList<>(thorough ? blobsOfMembers(vms, name, time) : List.of());
+    List<String> members = new ArrayList<>(thorough ? origins.ofMembers() : List.of());
     Set<String> condemnedBefore =
         Stream.concat(rows.former(name).stream(), members.stream())
             .filter(location -> blobs.condemned(backend, location))
@@ -321,12 +284,20 @@ final class ErasureHandler {
     return locations;
   }
 
-  /**
-   * Deletes the save files that use a blob, and marks the blob for deletion. Returns false, and
-   * keeps the blob, if another set or asset needs it.
-   */
   @CanIgnoreReturnValue
   private boolean eraseUnlessNeeded(int backend, String location, EntryContext time) {
+    boolean released = releaseUnlessNeeded(backend, location, time);
+    if (released) {
+      condemn(backend, location);
+    }
+    return released;
+  }
+
+  /**
+   * Deletes the save files that use a blob, and stops keeping it for backups. Returns false if
+   * another set or asset needs the blob.
+   */
+  private boolean releaseUnlessNeeded(int backend, String location, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     delete(filesAt(location, 0), time); // files that were kept only by a lease
     deleted.at(location).stream()
@@ -338,12 +309,10 @@ final class ErasureHandler {
     if (blobs.used(backend, location) || deleted.holds(backend, location)) {
       return false;
     }
-    condemn(backend, location);
+    for (String table : List.of("kept_blobs", "unlisted_blobs")) {
+      sql.update("DELETE FROM " + table + " WHERE location = ?", location);
+    }
     return true;
-  }
-
-  private static boolean isSecret(Asset asset) {
-    return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
 
   private List<String> filesAt(String location, long createdSince) {
@@ -368,9 +337,7 @@ final class ErasureHandler {
 
   /** Marks a blob for deletion even if it is reserved. The upload that reserved it must restart. */
   private void condemn(int backend, String location) {
-    for (String table : List.of("kept_blobs", "unlisted_blobs", "blob_reservations")) {
-      sql.update("DELETE FROM " + table + " WHERE location = ?", location);
-    }
+    sql.update("DELETE FROM blob_reservations WHERE location = ?", location);
     blobs.condemn(backend, location);
   }
 }

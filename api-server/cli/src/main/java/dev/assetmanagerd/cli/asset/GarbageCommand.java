@@ -171,7 +171,7 @@ public final class GarbageCommand extends MutatingCommand {
         names = "--min-age",
         paramLabel = "DURATION",
         description =
-            "Keeps blobs younger than this, at least 1s. Default: the node's " + "GC_ORPHAN_AGE.")
+            "Keeps blobs younger than this, and all blobs for this long after a recovery. At least 1s. Default: the node's GC_ORPHAN_AGE.")
     private @Nullable Duration minAge;
 
     @Option(
@@ -201,6 +201,7 @@ public final class GarbageCommand extends MutatingCommand {
               .build();
       var call = NodeClient.unary(GarbageServiceGrpc.getSweepOrphansMethod(), request);
       SweepOrphansResponse response = dryRun ? client.read(call) : client.change(call);
+      warn(response.getWarningsList());
       long unlisted = response.getOrphanBlobCount() - response.getOrphanBlobsCount();
       if (unlisted > 0) {
         warn(List.of("the list is incomplete: a sweep also deletes " + unlisted + " other blobs"));

@@ -180,7 +180,7 @@ public final class BlobRows {
             .map(later -> EntryContext.after(later, UNIQUE_GONE_MILLIS))
             .orElse(time.after(GONE_MILLIS));
     sql.updateOne(GONE, forgetAt, location, backend);
-    new ErasureRows(sql, time).gone(location);
+    new ErasureRows(sql, time).removeFormer(location);
     new DeletedPathChecksums(sql, time.formatLevel()).remove(location);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -142,14 +141,10 @@ public final class BlobsKeptForBackups {
    * unique locations, whose blobs are deleted as usual.
    */
   private boolean awaitsSweep(AssetOrBuilder asset, EntryContext time) {
-    Optional<StoreOwner> owner =
-        time.has(FormatFeature.SPARED_BLOBS)
-            ? new VmRows(sql, time).recoveryRecords().owner().filter(StoreOwner::getKeepsOrphans)
-            : Optional.empty();
-    return owner.isPresent()
+    Optional<Long> recoveredAt = new VmRows(sql, time).recoveryRecords().unsweptSince();
+    return recoveredAt.isPresent()
         && BlobName.parse(asset.getLocation())
-            .filter(
-                name -> !name.isUnique() || asset.getCreatedAt() <= owner.get().getRecoveredAt())
+            .filter(name -> !name.isUnique() || asset.getCreatedAt() <= recoveredAt.get())
             .isPresent();
   }
 

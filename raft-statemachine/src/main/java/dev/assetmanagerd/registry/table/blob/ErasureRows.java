@@ -15,6 +15,7 @@ import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Records erased VMs, and the leftover blobs that erasing a VM must also delete. Empty if the
@@ -63,7 +64,8 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
   }
 
-  void gone(String location) {
+  /** Stops tracking a blob as a leftover of any VM. */
+  public void removeFormer(String location) {
     if (exist()) {
       sql.update("DELETE FROM former_blobs WHERE location = ?", location);
     }
@@ -122,13 +124,22 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
    * any order, so that of a fork can come while its origin still needs the blob.
    */
   public boolean isErasedByAnother(String vm, String location) {
+    return othersNaming(vm, location)
+        .anyMatch(erasure -> erasure.getLocationsList().contains(location));
+  }
+
+  /** Whether a blob has the data of another, erased VM, and stayed only for that VM's forks. */
+  public boolean isLeftByAnother(String vm, String location) {
+    return othersNaming(vm, location).findAny().isPresent();
+  }
+
+  private Stream<Erasure> othersNaming(String vm, String location) {
     // Thousands of VMs can share a template's blob, so SQLite searches their records first.
     return list(
-            "SELECT record FROM former_blobs CROSS JOIN erasures ON name = vm WHERE location = ?1 AND vm <> ?2 AND instr(record, CAST(?1 AS BLOB))",
-            location,
-            vm)
-        .stream()
-        .anyMatch(erasure -> erasure.getLocationsList().contains(location));
+        "SELECT record FROM former_blobs CROSS JOIN erasures ON name = vm WHERE location = ?1 AND vm <> ?2 AND instr(record, CAST(?1 AS BLOB))",
+        location,
+        vm)
+        .stream();
   }
 
   /** Whether a recovery record belongs to an erased VM. */

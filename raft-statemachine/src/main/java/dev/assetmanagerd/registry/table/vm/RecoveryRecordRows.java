@@ -62,6 +62,13 @@ public record RecoveryRecordRows(Sql sql, int formatLevel, long clockMillis) {
             row -> ProtobufColumns.decoded(StoreOwner.parser(), row.bytes(1)));
   }
 
+  /** The Unix time of the last recovery, until a sweep has deleted the blobs that it left. */
+  public Optional<Long> unsweptSince() {
+    return FormatFeature.SPARED_BLOBS.isIn(formatLevel)
+        ? owner().filter(StoreOwner::getKeepsOrphans).map(StoreOwner::getRecoveredAt)
+        : Optional.empty();
+  }
+
   public void setOwner(StoreOwner owner) {
     sql.update(
         "INSERT OR REPLACE INTO store_owner VALUES (1, ?, ?)",

@@ -1,0 +1,167 @@
+package dev.assetmanagerd.registry.command;
+
+import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.registry.model.BlobName;
+import dev.assetmanagerd.registry.model.EntryContext;
+import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
+import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.table.vm.VmRows;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Distinguishes the blobs that a VM's guest wrote from those that the VM got from an image or a
+ * template. It reads the VM's assets, so an erasure must ask before it deletes them.
+ */
+record VmBlobOrigins(Sql sql, EntryContext time, String name) {
+  static boolean isSecret(Asset asset) {
+    return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
+  }
+
+  /**
+   * Files from before this Unix time belong to the VM's template. Saves count too, because those of
+   * an imported VM predate its record.
+   */
+  long begin() {
+    return saves().mapToLong(Asset::getCreatedAt).reduce(vms().get(name).getCreatedAt(), Math::min);
+  }
+
+  /** Returns the blobs of all members of the VM's saves, including the files of its image. */
+  List<String> ofMembers() {
+    SetRows sets = new SetRows(sql, time.formatLevel());
+    return saves()
+        .flatMap(save -> sets.members(save).stream())
+        .map(Asset::getLocation)
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Returns the blobs that certainly hold what the VM's guest wrote. Any other blob may belong to a
+   * template or an image that a backup needs.
+   */
+  Set<String> writtenByGuest() {
+    // Older saves may be those of an earlier VM with this name, and say nothing about this one.
+    long createdAt = vms().get(name).getCreatedAt();
+    return all().stream()
+        .filter(location -> isUnique(location) && hasOnlySaveFilesSince(location, createdAt))
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * Returns the blobs of the VM's image or template, between a recovery and its sweep. An upload
+   * that the registry has lost may have the same blobs.
+   */
+  Set<String> sharedWithLostUploads() {
+    Optional<Long> recoveredAt = vms().recoveryRecords().unsweptSince();
+    if (recoveredAt.isEmpty()) {
+      return Set.of();
+    }
+    Predicate<Asset> inherited = inherited().and(user -> user.getCreatedAt() <= recoveredAt.get());
+    ErasureRows erasures = new ErasureRows(sql, time);
+    return all().stream()
+        .filter(
+            location ->
+                isOfPlainUpload(location)
+                    || (isUnique(location)
+                        && users(location).stream().anyMatch(inherited)
+                        && !erasures.isLeftByAnother(name, location)))
+        .collect(Collectors.toSet());
+  }
+
+  private Predicate<Asset> inherited() {
+    VmRecord vm = vms().get(name);
+    if (vm.getOrigin().isEmpty()) {
+      return asset -> false; // all files of an imported VM are its own, however old they are
+    }
+    // A program can upload a template and create the VM within one second.
+    Set<String> initial = idsInSave(vm.getFirstNumber() + 1);
+    long begin = begin();
+    return asset -> asset.getCreatedAt() < begin || initial.contains(asset.getId());
+  }
+
+  /** Returns the ids of the live or deleted save with this number, and of its members. */
+  private Set<String> idsInSave(long number) {
+    Set<String> ids = new HashSet<>();
+    SaveRows saves = vms().snapshots();
+    for (String id : saves.of(name)) {
+      if (saves.find(id).orElseThrow().getNumber() == number) {
+        ids.add(id);
+        new SetRows(sql, time.formatLevel())
+            .members(asset(id))
+            .forEach(file -> ids.add(file.getId()));
+      }
+    }
+    for (String location : new ErasureRows(sql, time).former(name)) {
+      for (DeletedAssetRows.Deletion deletion : new DeletedAssetRows(sql, time).at(location)) {
+        DeletedRecord save = deletion.record();
+        if (save.getSnapshot().getVm().equals(name) && save.getSnapshot().getNumber() == number) {
+          ids.add(save.getAsset().getId());
+          save.getMembersList().forEach(file -> ids.add(file.getAssetId()));
+        }
+      }
+    }
+    return ids;
+  }
+
+  private Set<String> all() {
+    Set<String> locations = new HashSet<>(new ErasureRows(sql, time).former(name));
+    locations.addAll(ofMembers());
+    saves().forEach(save -> locations.add(save.getLocation()));
+    return locations;
+  }
+
+  /** Saves and packed templates get unique locations. */
+  private static boolean isUnique(String location) {
+    return BlobName.parse(location).filter(BlobName::isUnique).isPresent();
+  }
+
+  private static boolean isOfPlainUpload(String location) {
+    return BlobName.parse(location).filter(blob -> !blob.isUnique()).isPresent();
+  }
+
+  private boolean hasOnlySaveFilesSince(String location, long begin) {
+    List<Asset> users = users(location);
+    return !users.isEmpty()
+        && users.stream().allMatch(file -> isSecret(file) && file.getCreatedAt() >= begin);
+  }
+
+  /** Returns the live and the deleted assets that have this blob. */
+  private List<Asset> users(String location) {
+    List<Asset> users = new ArrayList<>();
+    sql.list(
+            "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?",
+            row -> row.text(1),
+            location)
+        .forEach(id -> users.add(asset(id)));
+    new DeletedAssetRows(sql, time)
+        .at(location)
+        .forEach(file -> users.add(file.record().getAsset()));
+    return users;
+  }
+
+  private Stream<Asset> saves() {
+    return vms().snapshots().of(name).stream().map(this::asset);
+  }
+
+  private Asset asset(String id) {
+    return AssetRows.find(sql, id).orElseThrow().build();
+  }
+
+  private VmRows vms() {
+    return new VmRows(sql, time);
+  }
+}
