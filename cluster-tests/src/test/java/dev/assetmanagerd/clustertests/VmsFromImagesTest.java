@@ -584,6 +584,8 @@ final class VmsFromImagesTest {
     run("cmp downloaded/memory home/.dev/a2/jails/one/memory");
 
     run("assetmanagerd vm release copy --endpoint 127.0.0.1:7193");
+    // The page's next commands need an agent that has noticed the end of the outage.
+    run("assetmanagerd vm wait copy --endpoint 127.0.0.1:7193");
     follow(ofSnapshots(4));
     follow(ofSnapshots(5));
   }
