@@ -251,7 +251,7 @@ playbooks() {
 }
 
 # Uses Debian's Ansible, the oldest that the collection supports.
-stage_rollout() { QUICK=1 playbooks; }
+stage_rollout() { STEPS='' QUICK=1 playbooks; }
 
 stage_ansible() {
   once ansible-core micromamba create -q -y -p "$tools/ansible-core/conda" -c conda-forge python=3.13 pip

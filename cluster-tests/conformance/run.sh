@@ -65,7 +65,8 @@ if run_suite "$@" | tee "$out/log"; then
 fi
 again=()
 while read -r name; do again+=(--run "$name"); done < <(sed -n 's/^FAILED: \(.*\):$/\1/p' "$out/log" | sort -u)
-# That race does not explain more than five cases, which take two words each.
+# That race explains neither cases without a deadline, nor cases that did not run, nor more than five, which take two words each.
+! grep -qP '^FAILED: (?!Timeouts/|Deadline)|could not be run' "$out/log" || exit 1
 ((${#again[@]} > 0 && ${#again[@]} <= 10)) || exit 1
 for try in 1 2 3 4 5; do
   echo "conformance: what failed, once more ($try)"
