@@ -246,6 +246,21 @@ class ErasureRulesTest {
   }
 
   @Test
+  void recoveryAtAnOlderFormatLevelProtectsBlobsAfterTheUpgrade() {
+    Command.Builder recovery = Command.newBuilder();
+    recovery.getSetStoreOwnerBuilder().getNextBuilder().setKeepsOrphans(true);
+    accept(restored, recovery.build());
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+
+    accept(restored, VmTestCommands.DELETE);
+    accept(restored, Commands.mark("a"));
+    accept(restored, Commands.purge(FILE.getId()));
+
+    assertThat(isCondemned(FILE)).isFalse();
+    assertThat(isOrphan(FILE)).isTrue();
+  }
+
+  @Test
   void laterVmOfTheSameNameStays() {
     accept(restored, VmTestCommands.DELETE);
     accept(restored, pause("later", "", set -> {}));

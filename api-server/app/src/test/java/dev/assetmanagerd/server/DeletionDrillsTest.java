@@ -83,6 +83,25 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   @Test
+  void rollbackAfterAnUnsweptRecoveryProtectsTheBlobsInBetween() throws Exception {
+    restartWith(Map.of(REGISTRY, nothing()));
+    recover("");
+    Instant later = Instant.now().plusSeconds(1);
+    image("other");
+    soon(() -> assertThat(Instant.now()).isAfter(later));
+    packedTemplate("old");
+    Path blob = blob(asset("old"));
+    Path early = copyOf(REGISTRY);
+    node.run("vm", "create", "newer", "--from=other.set");
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+
+    node.run("asset", "delete", "old", "--now");
+
+    awaitListedForSweep(Set.of(blob));
+  }
+
+  @Test
   void erasureRemovesTheQuarantinedCopyOfASaveThatIsLongGone() throws Exception {
     createVms("web", "other");
     String old = run("web", "secret");
@@ -144,9 +163,7 @@ class DeletionDrillsTest extends DrillFixture {
     }
     if (keeper.endsWith("save")) {
       node.run("vm", "create", "worker", "--from=old");
-      String save = state("worker").getHead().getId();
-      node.run("vm", "delete", "worker");
-      soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+      deleteWithItsSave("worker");
     }
     node.run("asset", "delete", "old", "--now=" + !keeper.equals("undelete period"));
     options.put("GC_ENABLED", "false");
@@ -207,44 +224,67 @@ class DeletionDrillsTest extends DrillFixture {
 
     node.run("asset", "delete", "old", "--now");
 
-    soon(
-        () ->
-            assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))
-                .contains(String.valueOf(blob.getFileName())));
+    awaitListedForSweep(Set.of(blob));
   }
 
   @Test
-  void erasureAfterARecoverySparesAPackedTemplateButNothingThatAGuestWrote() throws Exception {
-    Path template = nothing();
-    Files.writeString(template.resolve("disk"), "uploaded twice");
-    createVms("origin");
-    Set<Path> secret = newBlobs(() -> run("origin", "secret"));
-    secret.remove(blob(asset(state("origin").getHead().getId())));
-    node.run("vm", "create", "fork", "--from=vm:origin");
-    Set<Path> shared =
-        newBlobs(
-            () ->
-                node.run(
-                    "set", "upload", "--id=old", "--snapshot", "--packed", template.toString()));
-    node.run("vm", "create", "web", "--from=old");
-    node.run("vm", "create", "deleted", "--from=old");
-    restartWith(Map.of(STORE, copyOf(STORE), REGISTRY, nothing()));
+  void erasureAfterARecoverySparesPackedTemplatesButNothingThatAGuestWrote() throws Exception {
+    Set<Path> secret = new HashSet<>();
+    for (String vm : List.of("a", "b")) {
+      createVms(vm);
+      secret.addAll(newBlobs(() -> run(vm, "secret")));
+      secret.remove(blob(asset(state(vm).getHead().getId())));
+      node.run("vm", "create", vm + "-fork", "--from=vm:" + vm);
+    }
+    Set<Path> shared = new HashSet<>(packedTemplate("adopted"));
+    shared.remove(blob(asset("adopted")));
+    shared.addAll(packedTemplate("late"));
+    for (String vm : List.of("live", "purged", "deleted")) {
+      shared.addAll(packedTemplate(vm));
+      node.run("vm", "create", vm, "--from=" + vm);
+    }
+    node.run("vm", "create", "twin", "--from=deleted");
+    Path early = copyOf(REGISTRY);
+    host.api.run("asset", "prepare", "adopted", "--target=" + vm(host, "adopted"));
+    host.api.run("vm", "create", "adopted", "--directory=" + vm(host, "adopted"));
+    save(host, "adopted", RELEASE);
+    restartWith(Map.of(REGISTRY, early));
     recover("");
-    String save = state("deleted").getHead().getId();
-    node.run("vm", "delete", "deleted");
-    soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
+    newHost();
+    node.run("vm", "create", "late", "--from=late");
+    for (String template : List.of("adopted", "late", "live", "purged", "deleted")) {
+      node.run("asset", "delete", template, "--now", "--force");
+    }
+    deleteWithItsSave("purged");
+    deleteWithItsSave("b");
+    node.run("asset", "purge", "--all");
+    deleteWithItsSave("deleted");
 
-    for (String vm : List.of("origin", "fork", "web", "deleted", "web", "deleted")) {
-      node.run("vm", "delete", vm, "--erase");
+    for (String vm :
+        List.of(
+            "a", "a-fork", "b-fork", "b", "adopted", "late", "live", "purged", "twin", "deleted",
+            "twin")) {
+      ok(
+          node.call(
+              "assetmanagerd.vm.v1.VmService/DeleteVm",
+              "{\"name\": \"%s\", \"erase\": true, \"force\": true}".formatted(vm)));
     }
 
-    assertThat(secret).isNotEmpty().noneMatch(Files::exists);
-    assertThat(shared).hasSize(2).allMatch(Files::exists);
-    soon(
-        () -> {
-          node.run("gc", "sweep", "--min-age=1s", "--allow-empty-registry");
-          assertThat(shared).noneMatch(Files::exists);
-        });
+    soon(() -> assertThat(secret).isNotEmpty().noneMatch(Files::exists));
+    awaitListedForSweep(shared);
+  }
+
+  private Set<Path> packedTemplate(String id) throws Exception {
+    Path files = nothing();
+    Files.writeString(files.resolve("disk"), id);
+    return newBlobs(
+        () -> node.run("set", "upload", "--id=" + id, "--snapshot", "--packed", files.toString()));
+  }
+
+  private void deleteWithItsSave(String vm) throws Exception {
+    String save = state(vm).getHead().getId();
+    node.run("vm", "delete", vm);
+    soon(() -> assertThat(node.run("gc", "explain", save)).contains("is deleted"));
   }
 
   private Set<Path> newBlobs(Callable<?> action) throws Exception {
@@ -323,11 +363,15 @@ class DeletionDrillsTest extends DrillFixture {
             .getId());
   }
 
-  private void assertThatOnlyASweepDeletes(Path blob) throws Exception {
+  private void awaitListedForSweep(Set<Path> blobs) {
     soon(
         () ->
             assertThat(node.run("gc", "sweep", "--dry-run", "--min-age=1s", "-o", "json"))
-                .contains(String.valueOf(blob.getFileName())));
+                .contains(blobs.stream().map(blob -> blob.getFileName().toString()).toList()));
+  }
+
+  private void assertThatOnlyASweepDeletes(Path blob) throws Exception {
+    awaitListedForSweep(Set.of(blob));
     assertThat(blob).hasContent("uploaded twice");
     node.run("gc", "sweep", "--min-age=1s");
     soon(() -> assertThat(blob).doesNotExist());

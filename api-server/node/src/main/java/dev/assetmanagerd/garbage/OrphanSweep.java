@@ -209,7 +209,11 @@ final class OrphanSweep {
       report.warn(
           "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. If the store is complete, use --min-age 1s"
               .formatted(DurationFormatter.text(plan.minAge().toSeconds())));
-    } else if (plan.dryRun()) {
+      if (!plan.dryRun()) {
+        return;
+      }
+    }
+    if (plan.dryRun()) {
       report.orphans(expired.heldBlobs());
       report.orphans(found.orphans());
     } else if (!found.orphans().isEmpty() && !plan.allowEmpty() && isRegistryEmpty()) {
@@ -251,8 +255,8 @@ final class OrphanSweep {
     long now = clock.instant().getEpochSecond();
     // The shortest age never waits, even if the clock has been set back.
     return registry
-        .readLocal(view -> view.recoveryRecords().unsweptSince())
-        .filter(recoveredAt -> Math.max(1, now - recoveredAt) < minAge.toSeconds())
+        .readLocal(view -> view.recoveryRecords().unswept())
+        .filter(owner -> Math.max(1, now - owner.getRecoveredAt()) < minAge.toSeconds())
         .isPresent();
   }
 

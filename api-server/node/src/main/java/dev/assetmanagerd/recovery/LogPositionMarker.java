@@ -42,7 +42,7 @@ final class LogPositionMarker {
       return;
     }
     registry.awaitLinearizable();
-    if (stored != null && stored > index() && !ownership.keepsOrphans()) {
+    if (stored != null && stored > index()) {
       log.warn("the registry was rolled back; blobs that it lacks stay until you run gc sweep");
       ownership.keepOrphans(true);
     }

@@ -17,6 +17,7 @@ import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,7 @@ public final class StoreOwnership {
       Duration.ofMillis(Long.getLong("assetmanagerd.store-poll-millis", 10_000));
 
   private final RegistryAccess registry;
+  private final Clock clock;
   private final BlobStore store;
   private final StoreIdentity identity;
   private final String clusterId;
@@ -64,6 +66,7 @@ public final class StoreOwnership {
   public StoreOwnership(
       NodeContext node, BlobStore store, StoreIdentity identity, String clusterId, String lineage) {
     this.registry = node.registry();
+    this.clock = node.clock();
     this.store = store;
     this.identity = identity;
     this.clusterId = clusterId;
@@ -330,8 +333,20 @@ public final class StoreOwnership {
     return recorded().filter(StoreOwner::getKeepsOrphans).isPresent();
   }
 
+  /**
+   * Each new sign of an outdated registry renews the time of the recovery, at most once a second.
+   */
   public synchronized void keepOrphans(boolean keep) {
-    recorded().ifPresent(old -> record(old, old.toBuilder().setKeepsOrphans(keep), false));
+    StoreOwner old = recorded().orElse(null);
+    if (old == null) {
+      return;
+    }
+    StoreOwner.Builder next = old.toBuilder().setKeepsOrphans(keep);
+    // A running recovery would take the change for another cluster's takeover.
+    if (!old.getRecovering() && old.getRecoveredAt() < clock.instant().getEpochSecond()) {
+      next.clearRecoveredAt();
+    }
+    record(old, next, false);
   }
 
   boolean hasMarker(StoreOwner owner) {

@@ -163,7 +163,8 @@ final class BlobHandler {
     }
     BlobsReserved.Builder reserved = BlobsReserved.newBuilder();
     for (ReserveBlob blob : command.getBlobsList()) {
-      String location = existing(blob, time).orElseGet(() -> uniqueName(blob, time));
+      String location =
+          existing(blob, time).orElseGet(() -> uniqueName(blob, command.getVm(), time));
       reserved.addBlobs(add(blob, location, time));
       new ErasureRows(sql, time).addFormer(command.getVm(), location);
     }
@@ -320,8 +321,10 @@ final class BlobHandler {
    * Chooses a location that was never used before. A retry gets the location of its earlier
    * attempt, so that it leaves no orphaned blob.
    */
-  private String uniqueName(ReserveBlob command, EntryContext time) {
-    long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000;
+  private String uniqueName(ReserveBlob command, String vm, EntryContext time) {
+    // An erasure can then tell a VM's saves from a template that was uploaded in the same second.
+    boolean roundUp = !vm.isEmpty() && time.has(FormatFeature.SPARED_BLOBS);
+    long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000 + (roundUp ? 1 : 0);
     return sql.first(
             RESERVED_LOCATION,
             row -> row.text(1),

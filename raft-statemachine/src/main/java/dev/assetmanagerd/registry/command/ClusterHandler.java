@@ -20,6 +20,7 @@ import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import java.util.List;
 
 /** Raises the format level, records the members, and sets the limits of the audit trail. */
@@ -154,6 +155,8 @@ final class ClusterHandler {
               .formatted(from, level));
     }
     context.raiseLevel().accept(time, level);
+    new RecoveryRecordRows(context.sql(), level, time.clockMillis())
+        .timestampRecovery(time.wallSeconds());
     return Outcome.newBuilder()
         .setFormatLevelRaised(FormatLevelRaised.newBuilder().setFromLevel(from).setLevel(level))
         .build();

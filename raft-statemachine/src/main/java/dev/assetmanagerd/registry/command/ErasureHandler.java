@@ -135,11 +135,9 @@ final class ErasureHandler {
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : rows.former(name)) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
-      boolean released = releaseUnlessNeeded(backend, location, time);
-      if (released && spared.contains(location)) {
-        rows.removeFormer(location); // or the next erasure would take it for a guest's data
-      } else if (released) {
-        condemn(backend, location);
+      if (spared.contains(location)) {
+        releaseUnlessNeeded(backend, location, time);
+      } else if (eraseUnlessNeeded(backend, location, time)) {
         erasure.addLocations(location);
         if (lasting && (reserved || isRecent(location, time))) {
           erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
@@ -297,6 +295,7 @@ final class ErasureHandler {
    * Deletes the save files that use a blob, and stops keeping it for backups. Returns false if
    * another set or asset needs the blob.
    */
+  @CanIgnoreReturnValue
   private boolean releaseUnlessNeeded(int backend, String location, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     delete(filesAt(location, 0), time); // files that were kept only by a lease

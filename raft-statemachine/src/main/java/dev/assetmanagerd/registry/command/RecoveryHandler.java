@@ -96,11 +96,10 @@ final class RecoveryHandler {
     }
     StoreOwner.Builder next = command.getNext().toBuilder();
     if (!next.getKeepsOrphans()) {
-      next.clearRecoveredAt();
-    } else if (next.getRecoveredAt() == 0 && time.has(FormatFeature.SPARED_BLOBS)) {
-      next.setRecoveredAt(time.wallSeconds());
+      next.clearRecoveredAt().clearRecoveredClockMillis();
     }
     recoveryRecords.setOwner(next.build());
+    recoveryRecords.timestampRecovery(time.wallSeconds());
     if (command.getNotesUnknown()) {
       recoveryRecords.doubtAll();
     }

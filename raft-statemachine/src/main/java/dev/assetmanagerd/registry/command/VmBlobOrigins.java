@@ -2,7 +2,6 @@ package dev.assetmanagerd.registry.command;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryContext;
@@ -11,14 +10,12 @@ import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -62,59 +59,42 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   }
 
   /**
-   * Returns the blobs of the VM's image or template, between a recovery and its sweep. An upload
-   * that the registry has lost may have the same blobs.
+   * Returns the blobs that may be from an image or a template, between a recovery and its sweep. An
+   * upload that the registry has lost may have the same blobs.
    */
   Set<String> sharedWithLostUploads() {
-    Optional<Long> recoveredAt = vms().recoveryRecords().unsweptSince();
-    if (recoveredAt.isEmpty()) {
+    if (vms().recoveryRecords().unswept().isEmpty()) {
       return Set.of();
     }
-    Predicate<Asset> inherited = inherited().and(user -> user.getCreatedAt() <= recoveredAt.get());
-    ErasureRows erasures = new ErasureRows(sql, time);
+    VmRecord vm = vms().get(name);
+    long begin = vm.getOrigin().isEmpty() ? begin() : vm.getCreatedAt();
     return all().stream()
+        .flatMap(location -> BlobName.parse(location).stream())
         .filter(
-            location ->
-                isOfPlainUpload(location)
-                    || (isUnique(location)
-                        && users(location).stream().anyMatch(inherited)
-                        && !erasures.isLeftByAnother(name, location)))
+            blob ->
+                !blob.isUnique()
+                    || (predates(blob, vm, begin) && !isOfErasedOrigin(blob.location())))
+        .map(BlobName::location)
         .collect(Collectors.toSet());
   }
 
-  private Predicate<Asset> inherited() {
-    VmRecord vm = vms().get(name);
-    if (vm.getOrigin().isEmpty()) {
-      return asset -> false; // all files of an imported VM are its own, however old they are
+  /**
+   * Prefers the times of assets to that in the blob's name, because a recovery sets the cluster
+   * clock back.
+   */
+  private boolean predates(BlobName blob, VmRecord vm, long begin) {
+    OptionalLong oldest = users(blob.location()).stream().mapToLong(Asset::getCreatedAt).min();
+    // A VM without an origin begins with a save of its own.
+    if (oldest.isPresent() && (oldest.getAsLong() != begin || vm.getOrigin().isEmpty())) {
+      return oldest.getAsLong() < begin;
     }
-    // A program can upload a template and create the VM within one second.
-    Set<String> initial = idsInSave(vm.getFirstNumber() + 1);
-    long begin = begin();
-    return asset -> asset.getCreatedAt() < begin || initial.contains(asset.getId());
+    return blob.clockMillis() <= vm.getFirstNumber();
   }
 
-  /** Returns the ids of the live or deleted save with this number, and of its members. */
-  private Set<String> idsInSave(long number) {
-    Set<String> ids = new HashSet<>();
-    SaveRows saves = vms().snapshots();
-    for (String id : saves.of(name)) {
-      if (saves.find(id).orElseThrow().getNumber() == number) {
-        ids.add(id);
-        new SetRows(sql, time.formatLevel())
-            .members(asset(id))
-            .forEach(file -> ids.add(file.getId()));
-      }
-    }
-    for (String location : new ErasureRows(sql, time).former(name)) {
-      for (DeletedAssetRows.Deletion deletion : new DeletedAssetRows(sql, time).at(location)) {
-        DeletedRecord save = deletion.record();
-        if (save.getSnapshot().getVm().equals(name) && save.getSnapshot().getNumber() == number) {
-          ids.add(save.getAsset().getId());
-          save.getMembersList().forEach(file -> ids.add(file.getAssetId()));
-        }
-      }
-    }
-    return ids;
+  /** Erasing the last fork of an erased VM completes that VM's erasure. */
+  private boolean isOfErasedOrigin(String location) {
+    return vms().get(name).getOrigin().startsWith("vm:")
+        && new ErasureRows(sql, time).isLeftByAnother(name, location);
   }
 
   private Set<String> all() {
@@ -127,10 +107,6 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   /** Saves and packed templates get unique locations. */
   private static boolean isUnique(String location) {
     return BlobName.parse(location).filter(BlobName::isUnique).isPresent();
-  }
-
-  private static boolean isOfPlainUpload(String location) {
-    return BlobName.parse(location).filter(blob -> !blob.isUnique()).isPresent();
   }
 
   private boolean hasOnlySaveFilesSince(String location, long begin) {

@@ -53,6 +53,11 @@ public record BlobName(String checksum, long number) {
     return number >= FIRST_UNIQUE && number < END_OF_UNIQUE;
   }
 
+  /** The cluster time at which a unique location was chosen, to within a second. */
+  public long clockMillis() {
+    return (number - FIRST_UNIQUE) * 1000;
+  }
+
   public String location() {
     String plain = checksum.substring(0, 2) + "/" + checksum;
     return number == 1 ? plain : plain + "." + number;

@@ -174,13 +174,11 @@ public final class BlobRows {
     long forgetAt =
         BlobName.parse(location)
             .filter(name -> name.isUnique() && time.has(FormatFeature.UNIQUE_LOCATIONS))
-            .map(
-                name ->
-                    Math.max(time.clockMillis(), (name.number() - BlobName.FIRST_UNIQUE) * 1000))
+            .map(name -> Math.max(time.clockMillis(), name.clockMillis()))
             .map(later -> EntryContext.after(later, UNIQUE_GONE_MILLIS))
             .orElse(time.after(GONE_MILLIS));
     sql.updateOne(GONE, forgetAt, location, backend);
-    new ErasureRows(sql, time).removeFormer(location);
+    new ErasureRows(sql, time).gone(location);
     new DeletedPathChecksums(sql, time.formatLevel()).remove(location);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -141,10 +142,14 @@ public final class BlobsKeptForBackups {
    * unique locations, whose blobs are deleted as usual.
    */
   private boolean awaitsSweep(AssetOrBuilder asset, EntryContext time) {
-    Optional<Long> recoveredAt = new VmRows(sql, time).recoveryRecords().unsweptSince();
-    return recoveredAt.isPresent()
+    Optional<StoreOwner> owner = new VmRows(sql, time).recoveryRecords().unswept();
+    return owner.isPresent()
         && BlobName.parse(asset.getLocation())
-            .filter(name -> !name.isUnique() || asset.getCreatedAt() <= recoveredAt.get())
+            .filter(
+                name ->
+                    !name.isUnique()
+                        || asset.getCreatedAt() <= owner.get().getRecoveredAt()
+                        || name.clockMillis() <= owner.get().getRecoveredClockMillis())
             .isPresent();
   }
 

@@ -64,8 +64,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
   }
 
-  /** Stops tracking a blob as a leftover of any VM. */
-  public void removeFormer(String location) {
+  void gone(String location) {
     if (exist()) {
       sql.update("DELETE FROM former_blobs WHERE location = ?", location);
     }

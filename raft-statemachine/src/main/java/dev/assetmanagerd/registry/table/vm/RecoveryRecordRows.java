@@ -62,11 +62,24 @@ public record RecoveryRecordRows(Sql sql, int formatLevel, long clockMillis) {
             row -> ProtobufColumns.decoded(StoreOwner.parser(), row.bytes(1)));
   }
 
-  /** The Unix time of the last recovery, until a sweep has deleted the blobs that it left. */
-  public Optional<Long> unsweptSince() {
+  /** The store's owner, from a recovery until a sweep has deleted the blobs that it left. */
+  public Optional<StoreOwner> unswept() {
     return FormatFeature.SPARED_BLOBS.isIn(formatLevel)
-        ? owner().filter(StoreOwner::getKeepsOrphans).map(StoreOwner::getRecoveredAt)
+        ? owner().filter(StoreOwner::getKeepsOrphans)
         : Optional.empty();
+  }
+
+  /** Records the present time as that of an unswept recovery, unless it has one. */
+  public void timestampRecovery(long wallSeconds) {
+    unswept()
+        .filter(owner -> owner.getRecoveredAt() == 0)
+        .ifPresent(
+            owner ->
+                setOwner(
+                    owner.toBuilder()
+                        .setRecoveredAt(wallSeconds)
+                        .setRecoveredClockMillis(clockMillis)
+                        .build()));
   }
 
   public void setOwner(StoreOwner owner) {
