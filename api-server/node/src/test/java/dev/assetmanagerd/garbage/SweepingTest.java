@@ -334,6 +334,12 @@ class SweepingTest {
     assertThat(sweep(DRY_RUN).getOrphanBlobsList())
         .extracting(OrphanBlob::getLocation)
         .containsExactlyInAnyOrderElementsOf(waiting);
+    if (detected) {
+      assertThat(sweep(SWEEP).getWarningsList()).as("a sweep on the same day").hasSize(1);
+      service.module.runLeaderJobs();
+      assertThat(service.filesInStore()).containsAll(waiting);
+      service.registry.pass(Duration.ofDays(1));
+    }
     sweep(SWEEP);
     service.module.runLeaderJobs();
     assertThat(service.filesInStore())
