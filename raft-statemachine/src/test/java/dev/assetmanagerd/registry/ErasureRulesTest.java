@@ -10,6 +10,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverErasure;
+import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
 import dev.assetmanagerd.registry.model.BlobName;
@@ -247,9 +248,7 @@ class ErasureRulesTest {
 
   @Test
   void recoveryAtAnOlderFormatLevelProtectsBlobsAfterTheUpgrade() {
-    Command.Builder recovery = Command.newBuilder();
-    recovery.getSetStoreOwnerBuilder().getNextBuilder().setKeepsOrphans(true);
-    accept(restored, recovery.build());
+    accept(restored, recovery());
     accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
 
     accept(restored, VmTestCommands.DELETE);
@@ -258,6 +257,41 @@ class ErasureRulesTest {
 
     assertThat(isCondemned(FILE)).isFalse();
     assertThat(isOrphan(FILE)).isTrue();
+  }
+
+  @Test
+  void erasureAfterARecoveryReportsTheImportedFileThatAForkKeeps() {
+    Asset imported = Commands.asset("b.file");
+    accept(original, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    accept(original, save("b", "a", imported));
+    fork(original, "fork", imported);
+    accept(original, recovery());
+
+    assertThat(erase("vm").getKeptLocationsList()).containsExactly(imported.getLocation());
+  }
+
+  @Test
+  void erasureOfAPurgedForkSparesAnInheritedBlobThatIsAheadOfTheClock() {
+    Asset file = withUniqueLocation("b.file", 700_000_000);
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    accept(restored, save("b", "a", file));
+    accept(restored, recovery());
+    Command.Builder fork =
+        pause("fork", "", set -> set.clearFiles().addMembers(ModelSets.member(file))).toBuilder();
+    fork.getRegisterSetBuilder().getSnapshotBuilder().setVm("fork").setParent("b");
+    fork.getRegisterSetBuilder().getHeadBuilder().getCreateBuilder().setKeep(1);
+    accept(restored, fork.build());
+    for (String name : List.of("vm", "fork")) {
+      accept(
+          restored, Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(name)).build());
+    }
+    accept(restored, Commands.mark("b", "fork"));
+    accept(restored, Commands.purge(file.getId()));
+    assertThat(isOrphan(file)).isTrue();
+
+    accept(restored, erasureOf("fork"));
+
+    assertThat(isCondemned(file)).isFalse();
   }
 
   @Test
@@ -313,6 +347,12 @@ class ErasureRulesTest {
     }
   }
 
+  private static Command recovery() {
+    Command.Builder recovery = Command.newBuilder();
+    recovery.getSetStoreOwnerBuilder().getNextBuilder().setKeepsOrphans(true);
+    return recovery.build();
+  }
+
   private static Asset withUniqueLocation(String id, int number) {
     Asset file = Commands.asset(id);
     BlobName name = new BlobName(file.getChecksum(), BlobName.FIRST_UNIQUE + number);
@@ -347,12 +387,14 @@ class ErasureRulesTest {
     repeat(erase("vm"));
   }
 
+  private static Command erasureOf(String name) {
+    return Command.newBuilder()
+        .setEraseVm(EraseVm.newBuilder().setName(name).setBackend(FILE.getBackend()))
+        .build();
+  }
+
   private Erasure erase(String name) {
-    accept(
-        original,
-        Command.newBuilder()
-            .setEraseVm(EraseVm.newBuilder().setName(name).setBackend(FILE.getBackend()))
-            .build());
+    accept(original, erasureOf(name));
     return original.database.read(view -> view.erasures().lastOf(name).orElseThrow());
   }
 

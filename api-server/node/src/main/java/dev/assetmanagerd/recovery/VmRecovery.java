@@ -144,8 +144,12 @@ public final class VmRecovery {
             "at this format level, diverged histories may go unnoticed; run \"cluster upgrade\" before you resume VMs");
       }
       next.clearRecovering().clearRefusal().clearPartsDone().clearTakingBack();
+      next.clearRecoveredAt(); // the registry renews it, so that sweeps count from the end
     }
-    if (!ownership.record(state, next, false).equals(next.build())) {
+    StoreOwner recorded = ownership.record(state, next, false);
+    next.setRecoveredAt(recorded.getRecoveredAt())
+        .setRecoveredClockMillis(recorded.getRecoveredClockMillis());
+    if (!recorded.equals(next.build())) {
       throw overtaken();
     }
   }

@@ -93,7 +93,7 @@ public record ErasureService(RegistryAccess registry, AssetSettings settings, Fl
     }
     if (view.recoveryRecords().owner().filter(StoreOwner::getKeepsOrphans).isPresent()) {
       warnings.add(
-          "the store has not been swept since the recovery, and may hold blobs of this VM that no record names, or that a lost upload may share; \"gc sweep\" deletes those, once the recovery is older than its --min-age");
+          "the store has not been swept since the recovery, and may hold blobs of this VM that no record names, or that a lost upload may share; \"gc sweep\" deletes those, once the recovery is older than the sweep's --min-age");
     }
     return warnings;
   }

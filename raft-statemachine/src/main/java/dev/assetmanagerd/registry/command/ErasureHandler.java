@@ -135,9 +135,13 @@ final class ErasureHandler {
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : rows.former(name)) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
-      if (spared.contains(location)) {
-        releaseUnlessNeeded(backend, location, time);
-      } else if (eraseUnlessNeeded(backend, location, time)) {
+      boolean released = releaseUnlessNeeded(backend, location, time);
+      // A blob at a plain location may be an imported save, so the forks that keep it are reported.
+      if (spared.contains(location) && (released || VmBlobOrigins.isUnique(location))) {
+        continue;
+      }
+      if (released) {
+        condemn(backend, location);
         erasure.addLocations(location);
         if (lasting && (reserved || isRecent(location, time))) {
           erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
@@ -295,7 +299,6 @@ final class ErasureHandler {
    * Deletes the save files that use a blob, and stops keeping it for backups. Returns false if
    * another set or asset needs the blob.
    */
-  @CanIgnoreReturnValue
   private boolean releaseUnlessNeeded(int backend, String location, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     delete(filesAt(location, 0), time); // files that were kept only by a lease

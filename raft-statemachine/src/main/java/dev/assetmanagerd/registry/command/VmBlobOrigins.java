@@ -14,7 +14,6 @@ import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -83,18 +82,27 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    * clock back.
    */
   private boolean predates(BlobName blob, VmRecord vm, long begin) {
-    OptionalLong oldest = users(blob.location()).stream().mapToLong(Asset::getCreatedAt).min();
-    // A VM without an origin begins with a save of its own.
-    if (oldest.isPresent() && (oldest.getAsLong() != begin || vm.getOrigin().isEmpty())) {
-      return oldest.getAsLong() < begin;
+    List<Asset> users = users(blob.location());
+    boolean namedEarlier = blob.clockMillis() <= vm.getFirstNumber();
+    if (users.isEmpty()) {
+      return namedEarlier
+          || (isFork() && new ErasureRows(sql, time).isFormerOfAnother(name, blob.location()));
     }
-    return blob.clockMillis() <= vm.getFirstNumber();
+    long oldest = users.stream().mapToLong(Asset::getCreatedAt).min().orElseThrow();
+    // A restore gives an old manifest a new asset. A VM without an origin begins with its own save.
+    boolean unclear =
+        users.stream().noneMatch(VmBlobOrigins::isSecret)
+            || (oldest == begin && !vm.getOrigin().isEmpty());
+    return oldest < begin || (unclear && namedEarlier);
+  }
+
+  private boolean isFork() {
+    return vms().get(name).getOrigin().startsWith("vm:");
   }
 
   /** Erasing the last fork of an erased VM completes that VM's erasure. */
   private boolean isOfErasedOrigin(String location) {
-    return vms().get(name).getOrigin().startsWith("vm:")
-        && new ErasureRows(sql, time).isLeftByAnother(name, location);
+    return isFork() && new ErasureRows(sql, time).isLeftByAnother(name, location);
   }
 
   private Set<String> all() {
@@ -105,7 +113,7 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   }
 
   /** Saves and packed templates get unique locations. */
-  private static boolean isUnique(String location) {
+  static boolean isUnique(String location) {
     return BlobName.parse(location).filter(BlobName::isUnique).isPresent();
   }
 

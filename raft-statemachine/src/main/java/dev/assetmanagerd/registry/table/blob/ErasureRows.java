@@ -81,6 +81,15 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             .isPresent();
   }
 
+  public boolean isFormerOfAnother(String vm, String location) {
+    return sql.first(
+            "SELECT 1 FROM former_blobs WHERE location = ? AND vm <> ? LIMIT 1",
+            row -> true,
+            location,
+            vm)
+        .isPresent();
+  }
+
   public List<String> former(String vm) {
     return sql.list(
         "SELECT location FROM former_blobs WHERE vm = ? ORDER BY location", row -> row.text(1), vm);
