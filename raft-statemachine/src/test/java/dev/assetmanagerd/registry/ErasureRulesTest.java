@@ -295,6 +295,23 @@ class ErasureRulesTest {
   }
 
   @Test
+  void backupDoesNotKeepWhatARepeatedErasureLeavesToTheSweep() {
+    Asset imported = Commands.asset("b.file");
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+      accept(registry, save("b", "a", imported));
+      accept(registry, BackupTestCommands.begin("backup"));
+      accept(registry, recovery());
+    }
+
+    repeatErasure();
+    accept(restored, Commands.purge(imported.getId()));
+
+    assertThat(isCondemned(imported)).isFalse();
+    assertThat(isOrphan(imported)).isTrue();
+  }
+
+  @Test
   void laterVmOfTheSameNameStays() {
     accept(restored, VmTestCommands.DELETE);
     accept(restored, pause("later", "", set -> {}));

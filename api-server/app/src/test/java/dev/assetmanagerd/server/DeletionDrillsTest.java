@@ -202,9 +202,11 @@ class DeletionDrillsTest extends DrillFixture {
     createVms("newer");
     restartWith(Map.of(REGISTRY, early));
     recover("");
+    Path quarantined = quarantineCopyOf(blob);
 
     node.run("vm", "delete", "web", "--erase=" + erase);
 
+    assertThat(Files.notExists(quarantined)).isEqualTo(erase && snapshot);
     assertThat(manifest).exists();
     assertThatOnlyASweepDeletes(blob);
   }

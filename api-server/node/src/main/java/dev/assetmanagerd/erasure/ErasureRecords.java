@@ -77,7 +77,9 @@ public record ErasureRecords(
    * blob belonged to, so this also deletes the copies of all saves that no longer exist.
    */
   public void deleteQuarantined(Erasure erasure) throws IOException {
-    Set<String> erased = Set.copyOf(erasure.getLocationsList());
+    Set<String> erased =
+        Sets.newHashSet(
+            Iterables.concat(erasure.getLocationsList(), erasure.getSparedLocationsList()));
     for (String file : store.files().list(QuarantineName.DIRECTORY + "/")) {
       if (QuarantineName.locationOf(file.substring(file.indexOf('/') + 1))
           .filter(location -> erased.contains(location) || isOfDeletedSave(location))
@@ -208,6 +210,9 @@ public record ErasureRecords(
             .clearNumber()
             .clearLocations()
             .clearRecentLocations()
+            .clearSparedLocations()
+            .addAllSparedLocations(
+                Iterables.limit(erasure.getSparedLocationsList(), LOCATIONS_PER_FILE))
             .clearKeptLocations()
             .addAllKeptLocations(
                 Iterables.limit(erasure.getKeptLocationsList(), LOCATIONS_PER_FILE))

@@ -137,19 +137,20 @@ final class ErasureHandler {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
       boolean released = releaseUnlessNeeded(backend, location, time);
       // A blob at a plain location may be an imported save, so the forks that keep it are reported.
-      if (spared.contains(location) && (released || VmBlobOrigins.isUnique(location))) {
-        continue;
-      }
-      if (released) {
+      boolean ofTemplate = spared.contains(location) && VmBlobOrigins.isUnique(location);
+      if (released && spared.contains(location)) {
+        erasure.addSparedLocations(location);
+      } else if (released) {
         condemn(backend, location);
         erasure.addLocations(location);
         if (lasting && (reserved || isRecent(location, time))) {
           erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
         }
-      } else if (!filesAt(location, begin).isEmpty()
-          || deleted.at(location).stream()
-              .map(file -> file.record().getAsset())
-              .anyMatch(file -> isSecret(file) && file.getCreatedAt() >= begin)) {
+      } else if (!ofTemplate
+          && (!filesAt(location, begin).isEmpty()
+              || deleted.at(location).stream()
+                  .map(file -> file.record().getAsset())
+                  .anyMatch(file -> isSecret(file) && file.getCreatedAt() >= begin))) {
         erasure.addKeptLocations(location);
       }
     }
@@ -217,9 +218,13 @@ final class ErasureHandler {
     if (covered && thorough) {
       // The original erasure may not have known all saves. Backups and leases must not keep those.
       Set<String> ofForks = Set.copyOf(erasure.getKeptLocationsList());
+      Set<String> spared = Set.copyOf(erasure.getSparedLocationsList());
       for (String location : rows.former(name)) {
         boolean unknown = own.contains(location) && !ofForks.contains(location);
-        if (!erased.contains(location) && (unknown || rows.isErasedByAnother(name, location))) {
+        if (spared.contains(location)) {
+          releaseUnlessNeeded(backend, location, time);
+        } else if (!erased.contains(location)
+            && (unknown || rows.isErasedByAnother(name, location))) {
           eraseUnlessNeeded(backend, location, time);
         }
       }
@@ -299,6 +304,7 @@ final class ErasureHandler {
    * Deletes the save files that use a blob, and stops keeping it for backups. Returns false if
    * another set or asset needs the blob.
    */
+  @CanIgnoreReturnValue
   private boolean releaseUnlessNeeded(int backend, String location, EntryContext time) {
     DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
     delete(filesAt(location, 0), time); // files that were kept only by a lease

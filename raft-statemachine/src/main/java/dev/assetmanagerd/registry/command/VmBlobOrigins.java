@@ -14,6 +14,7 @@ import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -83,26 +84,31 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    */
   private boolean predates(BlobName blob, VmRecord vm, long begin) {
     List<Asset> users = users(blob.location());
-    boolean namedEarlier = blob.clockMillis() <= vm.getFirstNumber();
+    boolean inherited =
+        blob.clockMillis() <= vm.getFirstNumber()
+            || forkedFrom()
+                .filter(origin -> new ErasureRows(sql, time).isFormerOf(origin, blob.location()))
+                .isPresent();
     if (users.isEmpty()) {
-      return namedEarlier
-          || (isFork() && new ErasureRows(sql, time).isFormerOfAnother(name, blob.location()));
+      return inherited;
     }
     long oldest = users.stream().mapToLong(Asset::getCreatedAt).min().orElseThrow();
     // A restore gives an old manifest a new asset. A VM without an origin begins with its own save.
     boolean unclear =
         users.stream().noneMatch(VmBlobOrigins::isSecret)
             || (oldest == begin && !vm.getOrigin().isEmpty());
-    return oldest < begin || (unclear && namedEarlier);
+    return oldest < begin || (unclear && inherited);
   }
 
-  private boolean isFork() {
-    return vms().get(name).getOrigin().startsWith("vm:");
+  private Optional<String> forkedFrom() {
+    return Optional.of(vms().get(name).getOrigin())
+        .filter(origin -> origin.startsWith("vm:"))
+        .map(origin -> origin.substring("vm:".length()));
   }
 
   /** Erasing the last fork of an erased VM completes that VM's erasure. */
   private boolean isOfErasedOrigin(String location) {
-    return isFork() && new ErasureRows(sql, time).isLeftByAnother(name, location);
+    return forkedFrom().isPresent() && new ErasureRows(sql, time).isLeftByAnother(name, location);
   }
 
   private Set<String> all() {

@@ -81,12 +81,9 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             .isPresent();
   }
 
-  public boolean isFormerOfAnother(String vm, String location) {
+  public boolean isFormerOf(String vm, String location) {
     return sql.first(
-            "SELECT 1 FROM former_blobs WHERE location = ? AND vm <> ? LIMIT 1",
-            row -> true,
-            location,
-            vm)
+            "SELECT 1 FROM former_blobs WHERE location = ? AND vm = ?", row -> true, location, vm)
         .isPresent();
   }
 
@@ -138,7 +135,8 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** Whether a blob has the data of another, erased VM, and stayed only for that VM's forks. */
   public boolean isLeftByAnother(String vm, String location) {
-    return othersNaming(vm, location).findAny().isPresent();
+    return othersNaming(vm, location)
+        .anyMatch(erasure -> !erasure.getSparedLocationsList().contains(location));
   }
 
   private Stream<Erasure> othersNaming(String vm, String location) {
