@@ -58,9 +58,10 @@ run_suite() {
 }
 
 # The suite's client has a race: it stops reading just when the server reports that the deadline has
-# passed. Once in some thousand cases it gets half an answer, each time in another case. So failed
-# cases are repeated, and count only if one of five repetitions fails, too.
-if run_suite "$@" | tee "$out/log"; then
+# passed. Once in some thousand cases it gets half an answer, each time in another case. A busy
+# machine can also miss a deadline. So failed cases are repeated, and count only if one of five
+# repetitions fails, too.
+if run_suite "$@" | tee "$out/log" && ! grep -q 'could not be run' "$out/log"; then
   exit 0
 fi
 again=()
