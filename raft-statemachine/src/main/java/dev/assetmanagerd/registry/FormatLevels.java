@@ -96,7 +96,8 @@ public final class FormatLevels {
         || !set.getSnapshot().getPublication().isEmpty()) {
       kind = Math.max(kind, FormatFeature.VMS.level());
     }
-    if (command.getTendBackups().getSpareThrough() != 0) {
+    if (command.getTendBackups().getSpareThrough() != 0
+        || command.getRecoverErasure().getErasure().getSparedLocationsCount() > 0) {
       kind = Math.max(kind, FormatFeature.SPARED_BLOBS.level());
     }
     if (command.getMarkDeleting().getKeepKernels()) {

@@ -4,6 +4,7 @@ import static dev.assetmanagerd.registry.VmTestCommands.UNDELETE;
 import static dev.assetmanagerd.registry.VmTestCommands.pause;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
@@ -18,13 +19,16 @@ import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** One registry erases a VM. The other was restored from before that, and repeats the erasure. */
 class ErasureRulesTest {
@@ -261,7 +265,7 @@ class ErasureRulesTest {
 
   @Test
   void erasureAfterARecoveryReportsTheImportedFileThatAForkKeeps() {
-    Asset imported = Commands.asset("b.file");
+    Asset imported = withPlainLocation("b.file");
     accept(original, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
     accept(original, save("b", "a", imported));
     fork(original, "fork", imported);
@@ -294,21 +298,39 @@ class ErasureRulesTest {
     assertThat(isCondemned(file)).isFalse();
   }
 
-  @Test
-  void backupDoesNotKeepWhatARepeatedErasureLeavesToTheSweep() {
-    Asset imported = Commands.asset("b.file");
+  @ParameterizedTest
+  @ValueSource(strings = {"vm", "vm fork", "fork vm"})
+  void backupDoesNotKeepWhatARepeatedErasureLeavesToTheSweep(String order) {
+    Asset imported = withPlainLocation("b.file");
     for (TestRegistry registry : List.of(original, restored)) {
       accept(registry, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
       accept(registry, save("b", "a", imported));
       accept(registry, BackupTestCommands.begin("backup"));
       accept(registry, recovery());
     }
+    Map<String, Erasure> erasures = new HashMap<>();
+    if (order.contains("fork")) {
+      fork(original, "fork", imported);
+    }
+    for (String name : List.of("vm", "fork")) {
+      if (order.contains(name)) {
+        erasures.put(name, erase(name));
+      }
+    }
 
-    repeatErasure();
+    Splitter.on(' ').splitToStream(order).map(erasures::get).forEach(this::repeat);
     accept(restored, Commands.purge(imported.getId()));
 
     assertThat(isCondemned(imported)).isFalse();
     assertThat(isOrphan(imported)).isTrue();
+  }
+
+  @Test
+  void sparedBlobsNeedTheirFormatLevel() {
+    Command.Builder command = Command.newBuilder();
+    command.getRecoverErasureBuilder().getErasureBuilder().addSparedLocations(FILE.getLocation());
+
+    assertThat(FormatLevels.neededBy(command.build())).isEqualTo(10);
   }
 
   @Test
@@ -370,9 +392,17 @@ class ErasureRulesTest {
     return recovery.build();
   }
 
+  private static Asset withPlainLocation(String id) {
+    return withLocation(id, 1);
+  }
+
   private static Asset withUniqueLocation(String id, int number) {
+    return withLocation(id, BlobName.FIRST_UNIQUE + number);
+  }
+
+  private static Asset withLocation(String id, long number) {
     Asset file = Commands.asset(id);
-    BlobName name = new BlobName(file.getChecksum(), BlobName.FIRST_UNIQUE + number);
+    BlobName name = new BlobName(file.getChecksum(), number);
     return file.toBuilder().setLocation(name.location()).build();
   }
 

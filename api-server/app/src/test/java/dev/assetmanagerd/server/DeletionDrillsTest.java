@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.collect.Sets;
 import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
@@ -189,7 +190,8 @@ class DeletionDrillsTest extends DrillFixture {
   @CsvSource({"false, false", "true, false", "true, true"})
   void deletionAfterARecoverySparesTheBlobsOfANewerUpload(boolean erase, boolean snapshot)
       throws Exception {
-    options.put("UNDELETE_WINDOW", "0s");
+    options.putAll(Map.of("UNDELETE_WINDOW", "0s", "BACKUP_INTERVAL", "0s"));
+    options.put("BACKUP_LOCATION", "file://" + nothing());
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
     node.run("set", "upload", "--id=old", "--snapshot=" + snapshot, image.toString());
@@ -203,12 +205,35 @@ class DeletionDrillsTest extends DrillFixture {
     restartWith(Map.of(REGISTRY, early));
     recover("");
     Path quarantined = quarantineCopyOf(blob);
+    if (erase && snapshot) {
+      node.run("backup", "create");
+    }
 
     node.run("vm", "delete", "web", "--erase=" + erase);
 
     assertThat(Files.notExists(quarantined)).isEqualTo(erase && snapshot);
     assertThat(manifest).exists();
     assertThatOnlyASweepDeletes(blob);
+    if (erase && snapshot) {
+      assertThat(node.run("backup", "verify", theBackup(), "--blobs")).contains(" 0 missing");
+    }
+  }
+
+  @Test
+  void erasureOfAForkSparesTheTemplateThatItsErasedOriginSharedWithANewerUpload() throws Exception {
+    Set<Path> shared = packedTemplate("old");
+    node.run("vm", "create", "web", "--from=old");
+    node.run("vm", "create", "fork", "--from=vm:web");
+    Path early = copyOf(REGISTRY);
+    packedTemplate("new", "old");
+    node.run("vm", "delete", "web", "--erase");
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+    node.run("asset", "delete", "old", "--now");
+
+    node.run("vm", "delete", "fork", "--erase");
+
+    awaitListedForSweep(shared);
   }
 
   /** These have unique locations, like the files of saves. */
@@ -276,9 +301,15 @@ class DeletionDrillsTest extends DrillFixture {
     awaitListedForSweep(shared);
   }
 
+  @CanIgnoreReturnValue
   private Set<Path> packedTemplate(String id) throws Exception {
+    return packedTemplate(id, id);
+  }
+
+  @CanIgnoreReturnValue
+  private Set<Path> packedTemplate(String id, String content) throws Exception {
     Path files = nothing();
-    Files.writeString(files.resolve("disk"), id);
+    Files.writeString(files.resolve("disk"), content);
     return newBlobs(
         () -> node.run("set", "upload", "--id=" + id, "--snapshot", "--packed", files.toString()));
   }
@@ -357,12 +388,13 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   private void forgetTheBackup() throws Exception {
-    node.run(
-        "backup",
-        "forget",
-        ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder())
-            .getBackups(0)
-            .getId());
+    node.run("backup", "forget", theBackup());
+  }
+
+  private String theBackup() throws Exception {
+    return ask("backup.v1.BackupService/ListBackups", "{}", ListBackupsResponse.newBuilder())
+        .getBackups(0)
+        .getId();
   }
 
   private void awaitListedForSweep(Set<Path> blobs) {

@@ -167,7 +167,11 @@ public record ErasureRecords(
         && now.minusMillis(RecoveryRecordRows.TOMBSTONE_MILLIS).getEpochSecond() > erasedAt) {
       return;
     }
-    for (Erasure part : parts(found.get().toBuilder().setName(name.group(1)).build())) {
+    Erasure.Builder erasure = found.get().toBuilder().setName(name.group(1));
+    if (!registry.<Boolean>readLocal(view -> view.has(FormatFeature.SPARED_BLOBS))) {
+      erasure.clearSparedLocations(); // after an upgrade, the whole erasure is repeated
+    }
+    for (Erasure part : parts(erasure.build())) {
       if (!known.contains(fileOf(part))) {
         registry.proposeInTerm(
             0,

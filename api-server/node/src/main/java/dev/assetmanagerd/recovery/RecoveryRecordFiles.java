@@ -157,7 +157,11 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
     Set<String> locations = new HashSet<>();
     for (Name name : list(ERASED)) {
       read(name, Erasure.parser())
-          .ifPresent(erasure -> locations.addAll(erasure.getLocationsList()));
+          .ifPresent(
+              erasure -> {
+                locations.addAll(erasure.getLocationsList());
+                locations.addAll(erasure.getSparedLocationsList());
+              });
     }
     return locations;
   }

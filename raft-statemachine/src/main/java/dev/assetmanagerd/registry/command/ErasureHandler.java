@@ -193,6 +193,7 @@ final class ErasureHandler {
     Set<String> own = covered && thorough && listsAllKept ? origins.writtenByGuest() : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     List<String> members = new ArrayList<>(thorough ? origins.ofMembers() : List.of());
+    members.addAll(erasure.getSparedLocationsList());
     Set<String> condemnedBefore =
         Stream.concat(rows.former(name).stream(), members.stream())
             .filter(location -> blobs.condemned(backend, location))
@@ -215,16 +216,17 @@ final class ErasureHandler {
         rows.addFormer(name, location); // for the erasure of the VM that still needs it
       }
     }
+    for (String location : erasure.getSparedLocationsList()) {
+      if (!releaseUnlessNeeded(backend, location, time)) {
+        rows.addFormer(name, location);
+      }
+    }
     if (covered && thorough) {
       // The original erasure may not have known all saves. Backups and leases must not keep those.
       Set<String> ofForks = Set.copyOf(erasure.getKeptLocationsList());
-      Set<String> spared = Set.copyOf(erasure.getSparedLocationsList());
       for (String location : rows.former(name)) {
         boolean unknown = own.contains(location) && !ofForks.contains(location);
-        if (spared.contains(location)) {
-          releaseUnlessNeeded(backend, location, time);
-        } else if (!erased.contains(location)
-            && (unknown || rows.isErasedByAnother(name, location))) {
+        if (!erased.contains(location) && (unknown || rows.isErasedByAnother(name, location))) {
           eraseUnlessNeeded(backend, location, time);
         }
       }

@@ -11,11 +11,13 @@ import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -66,16 +68,18 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
     if (vms().recoveryRecords().unswept().isEmpty()) {
       return Set.of();
     }
-    VmRecord vm = vms().get(name);
-    long begin = vm.getOrigin().isEmpty() ? begin() : vm.getCreatedAt();
+    Predicate<BlobName> predates = predates();
     return all().stream()
         .flatMap(location -> BlobName.parse(location).stream())
-        .filter(
-            blob ->
-                !blob.isUnique()
-                    || (predates(blob, vm, begin) && !isOfErasedOrigin(blob.location())))
+        .filter(blob -> !blob.isUnique() || (predates.test(blob) && !isOfErasedOrigin(blob)))
         .map(BlobName::location)
         .collect(Collectors.toSet());
+  }
+
+  private Predicate<BlobName> predates() {
+    VmRecord vm = vms().get(name);
+    long begin = vm.getOrigin().isEmpty() ? begin() : vm.getCreatedAt();
+    return blob -> predates(blob, vm, begin);
   }
 
   /**
@@ -107,8 +111,21 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   }
 
   /** Erasing the last fork of an erased VM completes that VM's erasure. */
-  private boolean isOfErasedOrigin(String location) {
-    return forkedFrom().isPresent() && new ErasureRows(sql, time).isLeftByAnother(name, location);
+  private boolean isOfErasedOrigin(BlobName blob) {
+    return forkedFrom().isPresent()
+        && new ErasureRows(sql, time)
+            .othersNaming(name, blob.location())
+            .anyMatch(
+                erasure ->
+                    erasure.getLocationsList().contains(blob.location())
+                        || keptGuestData(erasure, blob));
+  }
+
+  /** An erasure also lists a template's blob as kept, if a newer upload has the same one. */
+  private boolean keptGuestData(Erasure erasure, BlobName blob) {
+    return erasure.getKeptLocationsList().contains(blob.location())
+        && vms().find(erasure.getName()).filter(vm -> ErasureRows.covers(erasure, vm)).isPresent()
+        && !new VmBlobOrigins(sql, time, erasure.getName()).predates().test(blob);
   }
 
   private Set<String> all() {

@@ -130,16 +130,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
    */
   public boolean isErasedByAnother(String vm, String location) {
     return othersNaming(vm, location)
-        .anyMatch(erasure -> erasure.getLocationsList().contains(location));
+        .anyMatch(
+            erasure ->
+                erasure.getLocationsList().contains(location)
+                    || erasure.getSparedLocationsList().contains(location));
   }
 
-  /** Whether a blob has the data of another, erased VM, and stayed only for that VM's forks. */
-  public boolean isLeftByAnother(String vm, String location) {
-    return othersNaming(vm, location)
-        .anyMatch(erasure -> !erasure.getSparedLocationsList().contains(location));
-  }
-
-  private Stream<Erasure> othersNaming(String vm, String location) {
+  /** Returns the erasures of other VMs that list a blob as erased, spared or kept. */
+  public Stream<Erasure> othersNaming(String vm, String location) {
     // Thousands of VMs can share a template's blob, so SQLite searches their records first.
     return list(
         "SELECT record FROM former_blobs CROSS JOIN erasures ON name = vm WHERE location = ?1 AND vm <> ?2 AND instr(record, CAST(?1 AS BLOB))",
