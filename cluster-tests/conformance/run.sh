@@ -54,14 +54,15 @@ read -r -u 3 port
 run_suite() {
   "$bin/connectconformance" --mode server --conf "$here/config.yaml" \
     --max-servers "${CONFORMANCE_SERVERS:-2}" --parallel "${CONFORMANCE_PARALLEL:-16}" "$@" -- \
-    bash -ec "exec 3<>/dev/tcp/127.0.0.1/$port; cat >&3; exec cat <&3"
+    bash -ec "exec 3<>/dev/tcp/127.0.0.1/$port; cat >&3; exec cat <&3" | tee "$out/log" &&
+    ! grep -q 'could not be run' "$out/log"
 }
 
 # The suite's client has a race: it stops reading just when the server reports that the deadline has
 # passed. Once in some thousand cases it gets half an answer, each time in another case. A busy
 # machine can also miss a deadline. So failed cases are repeated, and count only if one of five
 # repetitions fails, too.
-if run_suite "$@" | tee "$out/log" && ! grep -q 'could not be run' "$out/log"; then
+if run_suite "$@"; then
   exit 0
 fi
 again=()
