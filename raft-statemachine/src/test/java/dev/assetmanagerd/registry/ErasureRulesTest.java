@@ -325,6 +325,29 @@ class ErasureRulesTest {
     assertThat(isOrphan(imported)).isTrue();
   }
 
+  @ParameterizedTest
+  @CsvSource({"first, second", "second, first"})
+  void secondErasureSparesATemplateThatIsAheadOfTheClock(String one, String another) {
+    Asset file = withUniqueLocation("template.file", 700_000_000);
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    Command.Builder template = save("template", "", file).toBuilder();
+    template.getRegisterSetBuilder().getSnapshotBuilder().clearVm();
+    accept(restored, template.build());
+    accept(restored, recovery());
+    restored.wall += 60;
+    fork(restored, "first", file);
+    fork(restored, "second", file);
+    accept(restored, Commands.mark("template"));
+    accept(restored, erasureOf(one));
+    accept(restored, erasureOf(another));
+    accept(restored, Commands.purge(file.getId()));
+    assertThat(isOrphan(file)).isTrue();
+
+    accept(restored, erasureOf("first"));
+
+    assertThat(isCondemned(file)).isFalse();
+  }
+
   @Test
   void sparedBlobsNeedTheirFormatLevel() {
     Command.Builder command = Command.newBuilder();

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -190,8 +191,7 @@ class DeletionDrillsTest extends DrillFixture {
   @CsvSource({"false, false", "true, false", "true, true"})
   void deletionAfterARecoverySparesTheBlobsOfANewerUpload(boolean erase, boolean snapshot)
       throws Exception {
-    options.putAll(Map.of("UNDELETE_WINDOW", "0s", "BACKUP_INTERVAL", "0s"));
-    options.put("BACKUP_LOCATION", "file://" + nothing());
+    options.put("UNDELETE_WINDOW", "0s");
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
     node.run("set", "upload", "--id=old", "--snapshot=" + snapshot, image.toString());
@@ -205,18 +205,66 @@ class DeletionDrillsTest extends DrillFixture {
     restartWith(Map.of(REGISTRY, early));
     recover("");
     Path quarantined = quarantineCopyOf(blob);
-    if (erase && snapshot) {
-      node.run("backup", "create");
-    }
 
     node.run("vm", "delete", "web", "--erase=" + erase);
 
     assertThat(Files.notExists(quarantined)).isEqualTo(erase && snapshot);
     assertThat(manifest).exists();
     assertThatOnlyASweepDeletes(blob);
-    if (erase && snapshot) {
-      assertThat(node.run("backup", "verify", theBackup(), "--blobs")).contains(" 0 missing");
-    }
+  }
+
+  @Test
+  void onlyABackupFromBeforeAnErasureMayLackTheBlobsThatItSpared() throws Exception {
+    options.putAll(Map.of("BACKUP_LOCATION", "file://" + nothing(), "BACKUP_INTERVAL", "0s"));
+    restartWith(Map.of(REGISTRY, nothing()));
+    recover("");
+    Path image = nothing();
+    Files.writeString(image.resolve("disk"), "uploaded twice");
+    node.run("set", "upload", "--id=old", "--snapshot", image.toString());
+    node.run("vm", "create", "web", "--from=old");
+    node.run("asset", "delete", "old", "--now");
+    node.run("backup", "create");
+    String earlier = theBackup();
+    node.run("vm", "delete", "web", "--erase");
+    awaitNextSecond();
+    node.run("set", "upload", "--id=again", "--snapshot", image.toString());
+    soon(() -> node.run("backup", "create"));
+
+    Files.delete(blobWith("uploaded twice"));
+
+    assertThat(node.run("backup", "verify", earlier, "--blobs")).contains(" 0 missing");
+    node.run("backup", "forget", earlier);
+    assertThatThrownBy(() -> node.run("backup", "verify", theBackup(), "--blobs"))
+        .hasMessageContaining("but was: 8");
+  }
+
+  @Test
+  void erasureOfAForkSparesATemplateThatAnUnrelatedErasureLists() throws Exception {
+    Set<Path> shared = packedTemplate("first", "same");
+    shared.remove(blob(asset("first")));
+    node.run("vm", "create", "unrelated", "--from=first");
+    awaitNextSecond();
+    packedTemplate("second", "same");
+    node.run("asset", "delete", "first", "--now");
+    node.run("vm", "delete", "unrelated", "--erase");
+    node.run("vm", "create", "web", "--from=second");
+    node.run("vm", "create", "fork", "--from=vm:web");
+    Path early = copyOf(REGISTRY);
+    packedTemplate("lost", "same");
+    createVms("newer");
+    restartWith(Map.of(REGISTRY, early));
+    recover("");
+    node.run("asset", "delete", "second", "--now");
+
+    Stream.of("web", "fork").forEach(vm -> node.run("vm", "delete", vm, "--erase"));
+
+    assertThat(shared).isNotEmpty();
+    awaitListedForSweep(shared);
+  }
+
+  private void awaitNextSecond() {
+    Instant next = Instant.now().plusSeconds(1);
+    soon(() -> assertThat(Instant.now()).isAfter(next));
   }
 
   @Test

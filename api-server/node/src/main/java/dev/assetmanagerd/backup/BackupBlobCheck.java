@@ -22,7 +22,8 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
   /** Checks all blobs of a backup. */
   public static BackupBlobCheck of(UnpackedBackup backup, BlobStore store) throws IOException {
     // An erasure takes its blobs from all backups.
-    Set<String> erased = new RecoveryRecordFiles(store.files()).erasedLocations();
+    Set<String> erased =
+        new RecoveryRecordFiles(store.files()).erasedLocations(backup.manifest().createdAt());
     List<String> locations = new ArrayList<>();
     long[] counts = {0, 0};
     BackupBlobList.read(

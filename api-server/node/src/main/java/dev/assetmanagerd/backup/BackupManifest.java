@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  * @param lineage generation of the cluster
  * @param formatLevel of the registry
  * @param position log position of the registry
- * @param createdAt wall time of the node that made the backup, for people to read
+ * @param createdAt wall time of the node that made the backup
  * @param programVersion of that node
  * @param stateHash of the registry, lower-case hexadecimal
  * @param counts numbers of assets, leases and sessions

@@ -17,6 +17,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -152,15 +153,18 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
     }
   }
 
-  /** Explains to the check of an older backup why these blobs are missing. */
-  public Set<String> erasedLocations() throws IOException {
+  /** Explains to the check of a backup why these blobs are missing. */
+  public Set<String> erasedLocations(Instant backupTime) throws IOException {
     Set<String> locations = new HashSet<>();
     for (Name name : list(ERASED)) {
       read(name, Erasure.parser())
           .ifPresent(
               erasure -> {
                 locations.addAll(erasure.getLocationsList());
-                locations.addAll(erasure.getSparedLocationsList());
+                // A later backup may need a spared blob, because it can be registered again.
+                if (backupTime.getEpochSecond() <= erasure.getErasedAt()) {
+                  locations.addAll(erasure.getSparedLocationsList());
+                }
               });
     }
     return locations;

@@ -15,7 +15,6 @@ import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -88,43 +87,48 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    */
   private boolean predates(BlobName blob, VmRecord vm, long begin) {
     List<Asset> users = users(blob.location());
-    boolean inherited =
-        blob.clockMillis() <= vm.getFirstNumber()
-            || forkedFrom()
-                .filter(origin -> new ErasureRows(sql, time).isFormerOf(origin, blob.location()))
-                .isPresent();
     if (users.isEmpty()) {
-      return inherited;
+      return seemsInherited(blob, vm);
     }
     long oldest = users.stream().mapToLong(Asset::getCreatedAt).min().orElseThrow();
     // A restore gives an old manifest a new asset. A VM without an origin begins with its own save.
     boolean unclear =
         users.stream().noneMatch(VmBlobOrigins::isSecret)
             || (oldest == begin && !vm.getOrigin().isEmpty());
-    return oldest < begin || (unclear && inherited);
+    return oldest < begin || (unclear && seemsInherited(blob, vm));
   }
 
-  private Optional<String> forkedFrom() {
-    return Optional.of(vms().get(name).getOrigin())
-        .filter(origin -> origin.startsWith("vm:"))
-        .map(origin -> origin.substring("vm:".length()));
+  /** Only a VM's forks get the blobs that its guest wrote. */
+  private boolean seemsInherited(BlobName blob, VmRecord vm) {
+    return blob.clockMillis() <= vm.getFirstNumber()
+        || new ErasureRows(sql, time)
+            .formerUsers(blob.location()).stream()
+                .anyMatch(other -> !other.equals(name) && !isForkOfThis(other));
+  }
+
+  private boolean isForkOfThis(String other) {
+    return vms().find(other).filter(vm -> vm.getOrigin().equals("vm:" + name)).isPresent();
   }
 
   /** Erasing the last fork of an erased VM completes that VM's erasure. */
   private boolean isOfErasedOrigin(BlobName blob) {
-    return forkedFrom().isPresent()
+    return vms().get(name).getOrigin().startsWith("vm:")
         && new ErasureRows(sql, time)
             .othersNaming(name, blob.location())
-            .anyMatch(
-                erasure ->
-                    erasure.getLocationsList().contains(blob.location())
-                        || keptGuestData(erasure, blob));
+            .anyMatch(erasure -> listsAsGuestData(erasure, blob));
   }
 
-  /** An erasure also lists a template's blob as kept, if a newer upload has the same one. */
-  private boolean keptGuestData(Erasure erasure, BlobName blob) {
-    return erasure.getKeptLocationsList().contains(blob.location())
-        && vms().find(erasure.getName()).filter(vm -> ErasureRows.covers(erasure, vm)).isPresent()
+  /**
+   * An erasure can list a template's blob too. The assets that showed its age may be gone, so the
+   * time in its name must also be after the start of the erased VM.
+   */
+  private boolean listsAsGuestData(Erasure erasure, BlobName blob) {
+    return !erasure.getSparedLocationsList().contains(blob.location())
+        && vms()
+            .find(erasure.getName())
+            .filter(vm -> ErasureRows.covers(erasure, vm))
+            .filter(vm -> blob.clockMillis() > vm.getFirstNumber())
+            .isPresent()
         && !new VmBlobOrigins(sql, time, erasure.getName()).predates().test(blob);
   }
 

@@ -81,10 +81,10 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             .isPresent();
   }
 
-  public boolean isFormerOf(String vm, String location) {
-    return sql.first(
-            "SELECT 1 FROM former_blobs WHERE location = ? AND vm = ?", row -> true, location, vm)
-        .isPresent();
+  /** Returns the VMs that have this blob as a leftover. */
+  public List<String> formerUsers(String location) {
+    return sql.list(
+        "SELECT vm FROM former_blobs WHERE location = ? ORDER BY vm", row -> row.text(1), location);
   }
 
   public List<String> former(String vm) {
