@@ -15,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -149,7 +150,7 @@ class FirstMistakesTest extends VmFixture {
     newVm("twin2");
     assertThat(get(a, "twin1").get("origin")).isNotNull().isEqualTo(get(a, "twin2").get("origin"));
 
-    String sets = run(node, "set list -o name");
+    List<String> sets = run(node, "set list -o name").lines().toList();
     String rest = " --from nginx --empty data=16MiB --kernel ";
     follow(5, node, "vm create twin1" + rest + "kernel");
     run(2, node, "vm create bad/name" + rest + "kernel");
@@ -157,7 +158,8 @@ class FirstMistakesTest extends VmFixture {
     assertThat(run(4, node, "vm create twin3" + rest + "absent")).contains("--kernel: ");
     run(4, node, "vm update absent --image nginx --empty data=16MiB --kernel kernel");
     run(2, node, "vm create twin3 --from vm:twin1 --kernel kernel");
-    assertThat(run(node, "set list -o name")).isEqualTo(sets);
+    // The list can shrink, because the leader deletes the saves of other tests' deleted VMs.
+    assertThat(run(node, "set list -o name").lines()).isNotEmpty().isSubsetOf(sets);
   }
 
   @Test
