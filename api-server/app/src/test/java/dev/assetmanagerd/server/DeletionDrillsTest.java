@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -214,7 +215,7 @@ class DeletionDrillsTest extends DrillFixture {
   }
 
   @Test
-  void onlyABackupFromBeforeAnErasureMayLackTheBlobsThatItSpared() throws Exception {
+  void onlyABackupThatLacksAnErasureMayLackTheBlobsThatItSpared() throws Exception {
     options.putAll(Map.of("BACKUP_LOCATION", "file://" + nothing(), "BACKUP_INTERVAL", "0s"));
     restartWith(Map.of(REGISTRY, nothing()));
     recover("");
@@ -223,19 +224,27 @@ class DeletionDrillsTest extends DrillFixture {
     node.run("set", "upload", "--id=old", "--snapshot", image.toString());
     node.run("vm", "create", "web", "--from=old");
     node.run("asset", "delete", "old", "--now");
-    node.run("backup", "create");
-    String earlier = theBackup();
+    Path beforeErasure = nothing().resolve("backup.tar.gz");
+    node.run("backup", "create", "--to=" + beforeErasure);
     node.run("vm", "delete", "web", "--erase");
     awaitNextSecond();
+    restore(beforeErasure);
+    String beforeRecovery = newBackup();
+    recover("");
     node.run("set", "upload", "--id=again", "--snapshot", image.toString());
-    soon(() -> node.run("backup", "create"));
+    String afterRecovery = newBackup();
 
     Files.delete(blobWith("uploaded twice"));
 
-    assertThat(node.run("backup", "verify", earlier, "--blobs")).contains(" 0 missing");
-    node.run("backup", "forget", earlier);
-    assertThatThrownBy(() -> node.run("backup", "verify", theBackup(), "--blobs"))
+    assertThat(node.run("backup", "verify", beforeRecovery, "--blobs")).contains(" 0 missing");
+    assertThatThrownBy(() -> node.run("backup", "verify", afterRecovery, "--blobs"))
         .hasMessageContaining("but was: 8");
+  }
+
+  private String newBackup() {
+    AtomicReference<String> id = new AtomicReference<>();
+    soon(() -> id.set(node.run("backup", "create", "-o", "name").strip()));
+    return id.get();
   }
 
   @Test

@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.primitives.Chars;
-import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.rootfs.TestShell;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -364,14 +362,7 @@ class ErasureTest extends VmFixture {
     createAndSave(host, "deleted", "");
     node.run("vm", "delete", "deleted");
 
-    stopNode();
-    var cluster = node.config().cluster();
-    DurableFiles.deleteRecursively(cluster.dataDirectory());
-    try (InputStream in = Files.newInputStream(backup);
-        BackupRestore restore = BackupRestore.begin(cluster.dataDirectory(), in)) {
-      restore.finish(cluster.clusterId(), cluster.nodeId());
-    }
-    startNode();
+    restore(backup);
     node.run("vm", "recover", "--force");
     absent.start();
     node.run("vm", "delete", "replaced", "deleted", "--erase");

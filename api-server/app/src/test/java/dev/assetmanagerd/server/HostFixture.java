@@ -7,11 +7,14 @@ import com.google.common.collect.ObjectArrays;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.backup.BackupRestore;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.server.node.NodeServer;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
@@ -104,6 +107,18 @@ abstract class HostFixture {
 
   void stopNode() {
     server.close();
+  }
+
+  /** Restarts the node with the registry of a backup. */
+  void restore(Path backup) throws Exception {
+    stopNode();
+    var cluster = node.config().cluster();
+    DurableFiles.deleteRecursively(cluster.dataDirectory());
+    try (InputStream in = Files.newInputStream(backup);
+        BackupRestore restore = BackupRestore.begin(cluster.dataDirectory(), in)) {
+      restore.finish(cluster.clusterId(), cluster.nodeId());
+    }
+    startNode();
   }
 
   @AfterEach

@@ -6,8 +6,6 @@ import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.util.JsonFormat;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.backup.BackupRestore;
-import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.s3server.Fault;
@@ -18,7 +16,6 @@ import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -372,16 +369,5 @@ class LayersInTheClusterTest extends VmFixture {
     List<String> all = Manifests.checksums(memoryOf("kept"));
     node.run("vm", "delete", "kept", "--force", "--erase");
     assertThat(all).containsAll(layers).allMatch(layer -> count("DELETE", List.of(layer)) > 0);
-  }
-
-  private void restore(Path backup) throws Exception {
-    stopNode();
-    var cluster = node.config().cluster();
-    DurableFiles.deleteRecursively(cluster.dataDirectory());
-    try (InputStream in = Files.newInputStream(backup);
-        BackupRestore restore = BackupRestore.begin(cluster.dataDirectory(), in)) {
-      restore.finish(cluster.clusterId(), cluster.nodeId());
-    }
-    startNode();
   }
 }

@@ -2,9 +2,14 @@ package dev.assetmanagerd.backup;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.recovery.RecoveryRecordFiles;
+import dev.assetmanagerd.registry.RegistryDatabase;
+import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
@@ -21,9 +26,10 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
 
   /** Checks all blobs of a backup. */
   public static BackupBlobCheck of(UnpackedBackup backup, BlobStore store) throws IOException {
-    // An erasure takes its blobs from all backups.
+    List<Erasure> erasures = new RecoveryRecordFiles(store.files()).erasures();
     Set<String> erased =
-        new RecoveryRecordFiles(store.files()).erasedLocations(backup.manifest().createdAt());
+        RegistryDatabase.inspect(
+            backup.registry(), view -> erasedFrom(view, backup.manifest(), erasures));
     List<String> locations = new ArrayList<>();
     long[] counts = {0, 0};
     BackupBlobList.read(
@@ -41,5 +47,24 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
           }
         });
     return new BackupBlobCheck(counts[0], counts[1], List.copyOf(locations));
+  }
+
+  /**
+   * Returns the blobs that erasures have taken from a backup. If the backup's registry has applied
+   * an erasure and still lists a spared blob, something else needs that blob. Times cannot decide
+   * this, because a restored cluster makes backups before it has repeated the erasures.
+   */
+  private static Set<String> erasedFrom(
+      RegistryView registry, BackupManifest manifest, List<Erasure> erasures) {
+    long forgottenBefore =
+        manifest.createdAt().minusMillis(RecoveryRecordRows.TOMBSTONE_MILLIS).getEpochSecond();
+    Set<String> locations = new HashSet<>();
+    for (Erasure erasure : erasures) {
+      locations.addAll(erasure.getLocationsList());
+      if (erasure.getErasedAt() >= forgottenBefore && !registry.erasures().hasSpared(erasure)) {
+        locations.addAll(erasure.getSparedLocationsList());
+      }
+    }
+    return locations;
   }
 }

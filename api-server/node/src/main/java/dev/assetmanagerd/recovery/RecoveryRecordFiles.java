@@ -17,13 +17,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.LongPredicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -153,21 +150,13 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
     }
   }
 
-  /** Explains to the check of a backup why these blobs are missing. */
-  public Set<String> erasedLocations(Instant backupTime) throws IOException {
-    Set<String> locations = new HashSet<>();
+  /** The readable records of erasures. */
+  public List<Erasure> erasures() throws IOException {
+    List<Erasure> erasures = new ArrayList<>();
     for (Name name : list(ERASED)) {
-      read(name, Erasure.parser())
-          .ifPresent(
-              erasure -> {
-                locations.addAll(erasure.getLocationsList());
-                // A later backup may need a spared blob, because it can be registered again.
-                if (backupTime.getEpochSecond() <= erasure.getErasedAt()) {
-                  locations.addAll(erasure.getSparedLocationsList());
-                }
-              });
+      read(name, Erasure.parser()).ifPresent(erasures::add);
     }
-    return locations;
+    return erasures;
   }
 
   /** Stores the list unless the store has it, and deletes older ones. */

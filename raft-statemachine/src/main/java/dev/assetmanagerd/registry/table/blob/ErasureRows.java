@@ -15,6 +15,7 @@ import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -144,6 +145,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         location,
         vm)
         .stream();
+  }
+
+  /** Whether this registry has applied an erasure from the store, including its spared blobs. */
+  public boolean hasSpared(Erasure erasure) {
+    return of(erasure.getName()).stream()
+        .filter(own -> own.getErasedAt() == erasure.getErasedAt())
+        .map(own -> Set.copyOf(own.getSparedLocationsList()))
+        .anyMatch(spared -> spared.containsAll(erasure.getSparedLocationsList()));
   }
 
   /** Whether a recovery record belongs to an erased VM. */
