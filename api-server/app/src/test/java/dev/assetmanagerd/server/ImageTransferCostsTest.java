@@ -75,8 +75,6 @@ class ImageTransferCostsTest {
                     "5MiB",
                     "MAX_ASSET_SIZE",
                     "64MiB",
-                    "SCRUB_RATE",
-                    "0",
                     "PREPARE_AHEAD",
                     "0",
                     "STORAGE_TIMEOUT",

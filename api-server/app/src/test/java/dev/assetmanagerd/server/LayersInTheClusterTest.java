@@ -59,8 +59,6 @@ class LayersInTheClusterTest extends VmFixture {
         S3Server.KEY,
         "S3_SECRET_ACCESS_KEY",
         S3Server.SECRET,
-        "SCRUB_RATE",
-        "0",
         "GC_UPLOAD_GRACE",
         "20s");
   }

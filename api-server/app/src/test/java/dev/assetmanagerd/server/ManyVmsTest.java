@@ -51,8 +51,6 @@ class ManyVmsTest extends SnapshotFixture {
         S3Server.KEY,
         "S3_SECRET_ACCESS_KEY",
         S3Server.SECRET,
-        "SCRUB_RATE",
-        "0",
         "UNDELETE_WINDOW",
         "1h",
         "REPLACED_WINDOW",
@@ -94,13 +92,15 @@ class ManyVmsTest extends SnapshotFixture {
     network.take();
 
     store(source, "direct-0", of("direct", MEMORY));
+    acquire(source, "direct-0", "the test"); // or the requests that delete it would be counted
     int requests = store.requests().size();
     pause(source, memory, 3, "direct-1", "direct");
     ok(outcome(source, "direct-1"));
 
-    // The leader's periodic comparison with the store may overlap the pause.
+    // The leader's periodic comparison with the store, and its health probe, may overlap the pause.
     assertThat(store.requests().stream().skip(requests).map(ProxiedRequest::toString))
-        .filteredOn(request -> !request.matches(".*notes(/|%2F)(position|revoked|erased).*"))
+        .filteredOn(request -> !request.matches(".*notes(/|%2F)(position|revoked|erased|owner).*"))
+        .filteredOn(request -> !request.contains("0".repeat(64)))
         .hasSizeLessThanOrEqualTo(10);
     assertThat(resume(target, "vm:direct")).isEqualTo(memory);
     assertThat(target.metric(DIRECT)).isGreaterThan(6 * MIB);

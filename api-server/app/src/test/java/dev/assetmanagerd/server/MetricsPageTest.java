@@ -62,6 +62,7 @@ class MetricsPageTest {
   void exactlyTheDocumentedMetricsAreShownAndTheirSeriesDoNotGrowWithAssets() throws Exception {
     TestNode node = new TestNode(directory);
     Map<String, String> environment = node.environment();
+    environment.remove(PREFIX + "SCRUB_RATE");
     environment.put(PREFIX + "SNAPSHOT_THRESHOLD", "10");
     environment.put(PREFIX + "HTTP_SOURCE_HOSTS", "images.example.com"); // needs a cache
     Path jails = Files.createDirectories(directory.resolve("jails"));

@@ -271,7 +271,6 @@ class MovingTheStoreTest {
                 List.of(
                     "SHUTDOWN_DELAY=0s",
                     "BUILDERD_ENABLED=false",
-                    "SCRUB_RATE=0",
                     "BACKUP_INTERVAL=0s",
                     "BACKUP_LOCATION=file://"
                         + Files.createDirectories(directory.resolve("backups")),

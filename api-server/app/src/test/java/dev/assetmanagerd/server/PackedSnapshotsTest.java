@@ -131,7 +131,8 @@ class PackedSnapshotsTest extends SnapshotFixture {
     node.run("asset", "undelete", "keep3");
     assertThat(resume(agent, "vm:keep")).isEqualTo(bytes(13, PAGE));
 
-    store(agent, "keep4", "'vm': {'name': 'keep', 'keep': 2, 'ttlSeconds': 1}, " + MEMORY);
+    // Awaiting this save could fail, because it may have expired by then.
+    ok(publish(agent, "keep4", "'vm': {'name': 'keep', 'keep': 2, 'ttlSeconds': 1}, " + MEMORY));
     soon(() -> assertThat(ids("keep")).isEmpty());
   }
 

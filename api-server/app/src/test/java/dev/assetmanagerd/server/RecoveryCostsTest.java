@@ -39,9 +39,7 @@ class RecoveryCostsTest extends VmFixture {
         "S3_ACCESS_KEY_ID",
         S3Server.KEY,
         "S3_SECRET_ACCESS_KEY",
-        S3Server.SECRET,
-        "SCRUB_RATE",
-        "0");
+        S3Server.SECRET);
   }
 
   private void awaitRecords() {

@@ -69,6 +69,8 @@ public final class TestNode {
     environment.put(PREFIX + "OTEL_ENABLED", "false");
     // Tests copy the store, and count its files and requests.
     environment.put(PREFIX + "BACKUP_IN_STORE", "false");
+    // Scrubbing begins at a random time, and could find a test's damage before the test does.
+    environment.put(PREFIX + "SCRUB_RATE", "0");
     environment.put(PREFIX + "OTEL_PROMETHEUS_PORT", Integer.toString(metricsPort));
     return environment;
   }

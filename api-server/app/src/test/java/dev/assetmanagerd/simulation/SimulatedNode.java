@@ -31,6 +31,7 @@ final class SimulatedNode implements Callee, AutoCloseable {
   SimulatedNode(Path root) {
     this.root = root;
     this.environment = new TestNode(root).environment();
+    environment.remove(PREFIX + "SCRUB_RATE"); // the oracles must allow for scrubbing
     set("BUILDERD_ENABLED", "false");
     set("OTEL_PROMETHEUS_ENABLED", "false");
     set("SHUTDOWN_TIMEOUT", "100ms");
