@@ -10,6 +10,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import dev.assetmanagerd.backup.BackupReader;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.log.v1.LogEntry;
@@ -19,6 +20,7 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.rootfs.TestShell;
 import dev.assetmanagerd.server.node.NodeServer;
+import dev.assetmanagerd.setup.node.BackupSetup;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.http.HttpResponse;
@@ -307,6 +309,12 @@ class DataDirectoryOfAnOlderProgramTest {
     unpackHost(level);
     assertThat(ProgramRun.of("backup", "verify", directory.resolve("backup.tar.gz")).exitCode())
         .isZero();
+    try (InputStream in = Files.newInputStream(directory.resolve("backup.tar.gz"))) {
+      var backup = BackupReader.read(in, Files.createDirectory(directory.resolve("unpacked")));
+      var blobs = BackupSetup.checkBlobs(config(), backup);
+      assertThat(blobs.checked()).isPositive();
+      assertThat(blobs.locations()).isEmpty();
+    }
     DurableFiles.deleteRecursively(directory.resolve("data"));
     DurableFiles.deleteRecursively(directory.resolve("agent"));
     DurableFiles.deleteRecursively(directory.resolve("agent-cache"));

@@ -8,11 +8,14 @@ import com.google.common.collect.Sets;
 import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.assetmanagerd.backup.BackupReader;
 import dev.assetmanagerd.backup.v1.ListBackupsResponse;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
+import dev.assetmanagerd.setup.node.BackupSetup;
 import dev.assetmanagerd.storage.blob.QuarantineName;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -23,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -214,37 +216,54 @@ class DeletionDrillsTest extends DrillFixture {
     assertThatOnlyASweepDeletes(blob);
   }
 
-  @Test
-  void onlyABackupThatLacksAnErasureMayLackTheBlobsThatItSpared() throws Exception {
-    options.putAll(Map.of("BACKUP_LOCATION", "file://" + nothing(), "BACKUP_INTERVAL", "0s"));
-    restartWith(Map.of(REGISTRY, nothing()));
-    recover("");
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void backupMayLackAnErasedBlobUnlessItWasUploadedAgain(boolean spared) throws Exception {
+    options.put("UNDELETE_WINDOW", "0s");
+    restartWith(spared ? Map.of(REGISTRY, nothing()) : Map.of());
+    if (spared) {
+      recover("");
+    }
+    Path empty = newBackup();
     Path image = nothing();
     Files.writeString(image.resolve("disk"), "uploaded twice");
     node.run("set", "upload", "--id=old", "--snapshot", image.toString());
-    node.run("vm", "create", "web", "--from=old");
+    Path blob = blobWith("uploaded twice");
+    Stream.of("web", "other").forEach(vm -> node.run("vm", "create", vm, "--from=old"));
     node.run("asset", "delete", "old", "--now");
-    Path beforeErasure = nothing().resolve("backup.tar.gz");
-    node.run("backup", "create", "--to=" + beforeErasure);
+    Path beforeErasure = newBackup();
+    String save = state("other").getHead().getId();
+    node.run("vm", "delete", "other");
+    soon(() -> assertThat(node.run("set", "list", "-o", "name")).doesNotContain(save));
     node.run("vm", "delete", "web", "--erase");
+    assertThat(Files.deleteIfExists(blob)).isEqualTo(spared);
     awaitNextSecond();
+
+    options.put("GC_ENABLED", "false");
     restore(beforeErasure);
-    String beforeRecovery = newBackup();
+    Path beforeRecovery = newBackup();
     recover("");
+    Path withExpiredSave = newBackup();
+    assertThat(List.of(beforeErasure, beforeRecovery, withExpiredSave))
+        .allSatisfy(backup -> assertThat(missingBlobs(backup)).isEmpty());
+
+    restore(empty);
     node.run("set", "upload", "--id=again", "--snapshot", image.toString());
-    String afterRecovery = newBackup();
-
-    Files.delete(blobWith("uploaded twice"));
-
-    assertThat(node.run("backup", "verify", beforeRecovery, "--blobs")).contains(" 0 missing");
-    assertThatThrownBy(() -> node.run("backup", "verify", afterRecovery, "--blobs"))
-        .hasMessageContaining("but was: 8");
+    Path uploadedAgain = newBackup();
+    Files.delete(blob);
+    assertThat(missingBlobs(uploadedAgain)).contains(live(STORE).relativize(blob).toString());
   }
 
-  private String newBackup() {
-    AtomicReference<String> id = new AtomicReference<>();
-    soon(() -> id.set(node.run("backup", "create", "-o", "name").strip()));
-    return id.get();
+  private Path newBackup() throws Exception {
+    Path file = nothing().resolve("backup.tar.gz");
+    soon(() -> node.run("backup", "create", "--to=" + file));
+    return file;
+  }
+
+  private List<String> missingBlobs(Path backup) throws Exception {
+    try (InputStream in = Files.newInputStream(backup)) {
+      return BackupSetup.checkBlobs(node.config(), BackupReader.read(in, nothing())).locations();
+    }
   }
 
   @Test

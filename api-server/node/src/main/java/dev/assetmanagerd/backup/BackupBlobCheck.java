@@ -1,16 +1,18 @@
 package dev.assetmanagerd.backup;
 
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Maps;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.recovery.RecoveryRecordFiles;
 import dev.assetmanagerd.registry.RegistryDatabase;
-import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -26,10 +28,7 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
 
   /** Checks all blobs of a backup. */
   public static BackupBlobCheck of(UnpackedBackup backup, BlobStore store) throws IOException {
-    List<Erasure> erasures = new RecoveryRecordFiles(store.files()).erasures();
-    Set<String> erased =
-        RegistryDatabase.inspect(
-            backup.registry(), view -> erasedFrom(view, backup.manifest(), erasures));
+    Set<String> erased = erasedFrom(backup, new RecoveryRecordFiles(store.files()).erasures());
     List<String> locations = new ArrayList<>();
     long[] counts = {0, 0};
     BackupBlobList.read(
@@ -50,21 +49,26 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
   }
 
   /**
-   * Returns the blobs that erasures have taken from a backup. If the backup's registry has applied
-   * an erasure and still lists a spared blob, something else needs that blob. Times cannot decide
-   * this, because a restored cluster makes backups before it has repeated the erasures.
+   * Returns the blobs that erasures have taken from a backup: all that they list, except those that
+   * were uploaded again. The backup's own time cannot decide this, because a restored cluster can
+   * still list blobs that were erased before.
    */
-  private static Set<String> erasedFrom(
-      RegistryView registry, BackupManifest manifest, List<Erasure> erasures) {
-    long forgottenBefore =
-        manifest.createdAt().minusMillis(RecoveryRecordRows.TOMBSTONE_MILLIS).getEpochSecond();
-    Set<String> locations = new HashSet<>();
+  private static Set<String> erasedFrom(UnpackedBackup backup, List<Erasure> erasures) {
+    Map<String, Long> erasedAt = new HashMap<>();
     for (Erasure erasure : erasures) {
-      locations.addAll(erasure.getLocationsList());
-      if (erasure.getErasedAt() >= forgottenBefore && !registry.erasures().hasSpared(erasure)) {
-        locations.addAll(erasure.getSparedLocationsList());
-      }
+      // Older programs recorded no time.
+      long time = erasure.getErasedAt() == 0 ? Long.MAX_VALUE : erasure.getErasedAt();
+      Iterables.concat(erasure.getLocationsList(), erasure.getSparedLocationsList())
+          .forEach(location -> erasedAt.merge(location, time, Math::max));
     }
-    return locations;
+    return RegistryDatabase.inspect(
+        backup.registry(),
+        view -> {
+          ErasureRows rows = view.erasures();
+          return Set.copyOf(
+              Maps.filterEntries(
+                      erasedAt, last -> !rows.hasNewerAsset(last.getKey(), last.getValue()))
+                  .keySet());
+        });
   }
 }

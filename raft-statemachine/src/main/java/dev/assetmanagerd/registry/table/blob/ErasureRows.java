@@ -15,7 +15,6 @@ import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -147,12 +146,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         .stream();
   }
 
-  /** Whether this registry has applied an erasure from the store, including its spared blobs. */
-  public boolean hasSpared(Erasure erasure) {
-    return of(erasure.getName()).stream()
-        .filter(own -> own.getErasedAt() == erasure.getErasedAt())
-        .map(own -> Set.copyOf(own.getSparedLocationsList()))
-        .anyMatch(spared -> spared.containsAll(erasure.getSparedLocationsList()));
+  /** Whether an asset that was created after this Unix time uses a blob. */
+  public boolean hasNewerAsset(String location, long seconds) {
+    return sql.first(
+            "SELECT 1 FROM assets INDEXED BY assets_by_location WHERE location = ? AND created_at > ? LIMIT 1",
+            row -> true,
+            location,
+            seconds)
+        .isPresent();
   }
 
   /** Whether a recovery record belongs to an erased VM. */
