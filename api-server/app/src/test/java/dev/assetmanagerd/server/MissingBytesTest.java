@@ -213,6 +213,13 @@ class MissingBytesTest {
     try (TestAgent one = new TestAgent(directory, "one", node).start();
         TestAgent two = new TestAgent(directory, "two", node).start()) {
       for (TestAgent agent : List.of(one, two)) {
+        if (agent.equals(two)) {
+          // A prepare would turn to the node if the other agent took half a second to answer.
+          await()
+              .until(() -> node.run("host", "list", "-o", "name").lines().anyMatch("two"::equals));
+          node.run("asset", "prefetch", "first", "--hosts=two");
+          node.run("asset", "prefetch", "second", "--hosts=two");
+        }
         assertThat(Arrays.mismatch(agent.kernel("first"), first)).isEqualTo(-1);
         assertThat(Arrays.mismatch(agent.kernel("second"), second)).isEqualTo(-1);
 
