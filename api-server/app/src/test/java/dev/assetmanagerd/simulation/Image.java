@@ -16,6 +16,7 @@ import java.util.TreeMap;
 /** A set with a kernel, a root disk and a data disk. It requires a host label. */
 record Image(String id, Moment content) {
   static final String VMM = "firecracker 1.16";
+  static final Map<String, String> REQUIRES = Map.of("label.gpu", "yes");
   private static final int EXT4_MAGIC_AT = 1080;
 
   static Image upload(Script script, SimulatedNode node, String id, boolean emptyDataDisk)
@@ -27,7 +28,7 @@ record Image(String id, Moment content) {
 
     CreateSetRequest.Builder set = CreateSetRequest.newBuilder().setId(id);
     Variant.Builder variant =
-        set.getManifestBuilder().addVariantsBuilder().putRequires("label.gpu", "yes");
+        set.getManifestBuilder().addVariantsBuilder().putAllRequires(REQUIRES);
     for (var file : files.entrySet()) {
       SetFile.Builder member = variant.addFilesBuilder().setName(file.getKey());
       if (file.getValue().equals(Pages.NEW_EXT4)) {

@@ -113,6 +113,8 @@ record OperatorSteps(Script script, VmLife vm, VmCalls calls) {
 
     var request = PublishSnapshotRequest.newBuilder().setDirectory(guest.directory.toString());
     request.getVmBuilder().setName(calls.name());
+    // A publish does not inherit requirements, and a later step may restore this save.
+    request.putAllRequires(Image.REQUIRES);
     start.disks().forEach(disk -> request.addFilesBuilder().setName(disk));
     String id =
         Call.of(script, host, SetServiceGrpc.getPublishSnapshotMethod(), request.build())
