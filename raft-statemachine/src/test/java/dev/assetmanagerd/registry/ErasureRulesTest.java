@@ -16,12 +16,14 @@ import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -176,9 +178,7 @@ class ErasureRulesTest {
       accept(registry, Commands.raiseFormatLevel(FormatFeature.ERASURE_OF_UNKNOWN_SAVES.level()));
       accept(registry, VmTestCommands.DELETE);
       registry.wall += 60;
-      Command.Builder template = save("template", "", file).toBuilder();
-      template.getRegisterSetBuilder().getSnapshotBuilder().clearVm();
-      accept(registry, template.build());
+      accept(registry, template("template", file));
       accept(registry, BackupTestCommands.begin("backup"));
       registry.wall += 60;
       fork(registry, "vm", file);
@@ -286,8 +286,7 @@ class ErasureRulesTest {
     fork.getRegisterSetBuilder().getHeadBuilder().getCreateBuilder().setKeep(1);
     accept(restored, fork.build());
     for (String name : List.of("vm", "fork")) {
-      accept(
-          restored, Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(name)).build());
+      accept(restored, deletionOf(name));
     }
     accept(restored, Commands.mark("b", "fork"));
     accept(restored, Commands.purge(file.getId()));
@@ -330,9 +329,7 @@ class ErasureRulesTest {
   void secondErasureSparesATemplateThatIsAheadOfTheClock(String one, String another) {
     Asset file = withUniqueLocation("template.file", 700_000_000);
     accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
-    Command.Builder template = save("template", "", file).toBuilder();
-    template.getRegisterSetBuilder().getSnapshotBuilder().clearVm();
-    accept(restored, template.build());
+    accept(restored, template("template", file));
     accept(restored, recovery());
     restored.wall += 60;
     fork(restored, "first", file);
@@ -346,6 +343,110 @@ class ErasureRulesTest {
     accept(restored, erasureOf("first"));
 
     assertThat(isCondemned(file)).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "erased, false, false",
+    "deleted, false, false",
+    "collected, false, false",
+    "erased, true, true",
+    "deleted, true, true"
+  })
+  void erasureTakesTheTemplateOfAnEarlierVmOfItsNameOnlyIfItHasUsedIt(
+      String earlier, boolean usesTemplate, boolean erased) {
+    Asset file = withUniqueLocation("template.file", 2);
+    accept(original, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    accept(original, template("template", file));
+    accept(original, BackupTestCommands.begin("backup"));
+    original.wall += 60;
+    fork(original, "web", file);
+    accept(original, earlier.equals("erased") ? erasureOf("web") : deletionOf("web"));
+    if (earlier.equals("collected")) {
+      accept(original, Commands.mark("web"));
+    }
+    original.wall += 60;
+    accept(
+        original,
+        pause(
+            "later",
+            "",
+            set ->
+                set.clearFiles()
+                    .addMembers(ModelSets.member(usesTemplate ? file : FILE))
+                    .getSnapshotBuilder()
+                    .setVm("web")));
+    accept(original, Commands.mark("template"));
+
+    assertThat(erase("web").getLocationsList().contains(file.getLocation())).isEqualTo(erased);
+  }
+
+  @Test
+  void repeatedErasureLeavesAPlainLocationToTheSweep() {
+    Asset imported = withPlainLocation("b.file");
+    for (TestRegistry registry : List.of(original, restored)) {
+      accept(registry, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    }
+    accept(original, save("b", "a", imported));
+    accept(restored, recovery());
+
+    repeatErasure();
+
+    assertThat(isCondemned(FILE)).isTrue();
+    assertThat(isCondemned(imported)).isFalse();
+    assertThat(isOrphan(imported)).isTrue();
+  }
+
+  @Test
+  void recoveryLeavesWhatTheRestoredRegistryHasDeletedToTheSweepUnlessItWasErased() {
+    Asset file = withUniqueLocation("template.file", 2);
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    accept(restored, template("template", file));
+    accept(restored, Commands.mark("template"));
+    accept(restored, erasureOf("vm"));
+    assertThat(isCondemned(file)).isTrue();
+
+    Command.Builder takeover = recovery().toBuilder();
+    takeover.getSetStoreOwnerBuilder().getNextBuilder().setRecovering(true);
+    accept(restored, takeover.build());
+    accept(restored, Commands.purge(file.getId()));
+
+    assertThat(isCondemned(FILE)).isTrue();
+    assertThat(isCondemned(file)).isFalse();
+    assertThat(isOrphan(file)).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"recovered, again", "again, recovered"})
+  void blobThatIsAheadOfTheClockAwaitsTheSweepEvenIfItIsUploadedAgain(String first, String second) {
+    Asset file = withUniqueLocation("recovered.file", 700_000_000);
+    accept(restored, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    accept(restored, template("recovered", file));
+    accept(restored, recovery());
+    restored.wall += 60;
+    accept(restored, template("again", file));
+
+    accept(restored, Commands.mark(first));
+    accept(restored, Commands.mark(second));
+    accept(restored, Commands.purge("recovered.file", "again.file"));
+
+    assertThat(isCondemned(file)).isFalse();
+    assertThat(isOrphan(file)).isTrue();
+  }
+
+  @Test
+  void vmThatIsNewerThanAnErasureNeedsTheOldFileThatItUses() {
+    long erasedAt = restored.wall;
+    Supplier<Boolean> needed =
+        () ->
+            restored.database.read(
+                view -> view.erasures().hasNewerAsset(FILE.getLocation(), erasedAt));
+    assertThat(needed.get()).isFalse();
+
+    restored.wall += 60;
+    fork(restored, "fork");
+
+    assertThat(needed.get()).isTrue();
   }
 
   @Test
@@ -436,6 +537,24 @@ class ErasureRulesTest {
         set -> set.getFilesBuilder(0).getAssetBuilder().setLocation(file.getLocation()));
   }
 
+  /** A snapshot that belongs to no VM. Its file has the id {@code id + ".file"}. */
+  private static Command template(String id, Asset file) {
+    return pause(
+        id,
+        "",
+        set -> {
+          set.getSnapshotBuilder().clearVm();
+          set.getFilesBuilder(0)
+              .getAssetBuilder()
+              .setLocation(file.getLocation())
+              .setChecksum(file.getChecksum());
+        });
+  }
+
+  private static Command deletionOf(String name) {
+    return Command.newBuilder().setRemoveVm(RemoveVm.newBuilder().setName(name)).build();
+  }
+
   private static void fork(TestRegistry registry, String name) {
     fork(registry, name, FILE);
   }
@@ -491,8 +610,11 @@ class ErasureRulesTest {
             !view.blobs().unreferenced(file.getBackend(), List.of(file.getLocation())).isEmpty());
   }
 
+  /** Stays true after a purge, which records a condemned blob as deleted. */
   private boolean isCondemned(Asset file) {
     return restored.database.read(
-        view -> view.blobs().isCondemned(file.getBackend(), file.getLocation()));
+        view ->
+            new BlobRows(view.context().sql())
+                .tombstone(file.getBackendValue(), file.getLocation(), 0));
   }
 }

@@ -133,7 +133,9 @@ final class ErasureHandler {
             .setErasedAt(time.wallSeconds())
             .setUid(lasting ? VmRows.uid(name, vm) : "")
             .addAllHosts(vm.getFormerOwnersList());
-    for (String location : rows.former(name)) {
+    List<String> locations = new ArrayList<>(rows.former(name));
+    locations.removeAll(Set.copyOf(rows.former(ErasureRows.predecessorsOf(name))));
+    for (String location : locations) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
       boolean released = releaseUnlessNeeded(backend, location, time);
       // A blob at a plain location may be an imported save, so the forks that keep it are reported.
@@ -211,8 +213,14 @@ final class ErasureHandler {
                     covered || erased.contains(AssetRows.find(sql, id).orElseThrow().getLocation()))
             .toList(),
         time);
+    boolean unswept = vms.recoveryRecords().unswept().isPresent();
     for (String location : erasure.getLocationsList()) {
-      if (!eraseUnlessNeeded(backend, location, time) && thorough) {
+      // A lost upload that is newer than the erasure may have the same plain location.
+      boolean released =
+          unswept && !VmBlobOrigins.isUnique(location)
+              ? releaseUnlessNeeded(backend, location, time)
+              : eraseUnlessNeeded(backend, location, time);
+      if (!released && thorough) {
         rows.addFormer(name, location); // for the erasure of the VM that still needs it
       }
     }

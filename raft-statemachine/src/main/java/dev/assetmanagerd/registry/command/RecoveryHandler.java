@@ -25,6 +25,8 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
@@ -35,6 +37,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -62,7 +65,7 @@ final class RecoveryHandler {
                   FormatFeature.VMS,
                   AuditEventDefinition.never(),
                   RecoveryHandler::recover)),
-          List.of(RecoveryRecordRows.OWNER));
+          List.of(RecoveryRecordRows.OWNER, BlobsKeptForBackups.UNSWEPT));
 
   private static final Outcome DONE = VmHandler.changed(List.of());
 
@@ -97,13 +100,41 @@ final class RecoveryHandler {
     StoreOwner.Builder next = command.getNext().toBuilder();
     if (!next.getKeepsOrphans()) {
       next.clearRecoveredAt().clearRecoveredClockMillis();
+      if (time.has(FormatFeature.SPARED_BLOBS)) {
+        sql.update("DELETE FROM unswept_blobs");
+      }
     }
     recoveryRecords.setOwner(next.build());
+    // A cluster that takes its store back is not outdated, and may still be deleting a blob.
+    if (recoveryRecords.unswept().isPresent()
+        && next.getRecovering()
+        && !command.getExpected().getRecovering()
+        && !next.getTakingBack()) {
+      leaveCondemnedBlobsToSweep(time);
+    }
     recoveryRecords.timestampRecovery(time.wallSeconds());
     if (command.getNotesUnknown()) {
       recoveryRecords.doubtAll();
     }
     return DONE;
+  }
+
+  /**
+   * The registry has condemned these blobs without knowing the store's newer uploads and forks,
+   * which may need them. Only erased blobs stay condemned.
+   */
+  private void leaveCondemnedBlobsToSweep(EntryContext time) {
+    Set<String> locations =
+        new TreeSet<>(
+            sql.list(
+                "SELECT location FROM blob_tombstones WHERE state = 1 AND content <> ''",
+                row -> row.text(1)));
+    new ErasureRows(sql, time)
+        .within(RecoveryRecordRows.TOMBSTONE_MILLIS)
+        .forEach(erasure -> erasure.getLocationsList().forEach(locations::remove));
+    for (String location : locations) {
+      sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+    }
   }
 
   private Outcome confirm(ConfirmNotes command, EntryContext time) {

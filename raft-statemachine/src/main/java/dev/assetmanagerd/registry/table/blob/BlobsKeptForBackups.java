@@ -34,6 +34,18 @@ public final class BlobsKeptForBackups {
           "T",
           "CREATE TABLE unlisted_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
 
+  /**
+   * Blobs from before an unswept recovery whose names do not show that, because the restore has set
+   * the cluster clock back. A later asset can share such a blob, and outlive the recovered one.
+   */
+  public static final TableDefinition UNSWEPT =
+      TableDefinition.table(
+          FormatFeature.SPARED_BLOBS,
+          "unswept_blobs",
+          "SELECT location FROM unswept_blobs ORDER BY location",
+          "T",
+          "CREATE TABLE unswept_blobs (location TEXT NOT NULL PRIMARY KEY) STRICT, WITHOUT ROWID");
+
   /** Makes {@link #release} leave all blobs in the store, including those of saves. */
   public static final long SPARE_ALL = Long.MAX_VALUE;
 
@@ -112,6 +124,9 @@ public final class BlobsKeptForBackups {
   public boolean condemnUnlessNeeded(AssetOrBuilder asset, EntryContext time) {
     int backend = asset.getBackendValue();
     String location = asset.getLocation();
+    if (awaitsSweep(asset, time) && !awaitsSweep(location, time)) {
+      sql.updateOne("INSERT INTO unswept_blobs VALUES (?)", location);
+    }
     if (isOfOthers(backend, location) || new DeletedAssetRows(sql, time).holds(backend, location)) {
       return false;
     }
@@ -142,15 +157,31 @@ public final class BlobsKeptForBackups {
    * unique locations, whose blobs are deleted as usual.
    */
   private boolean awaitsSweep(AssetOrBuilder asset, EntryContext time) {
-    Optional<StoreOwner> owner = new VmRows(sql, time).recoveryRecords().unswept();
+    return awaitsSweep(asset.getLocation(), time)
+        || (BlobName.parse(asset.getLocation()).isPresent()
+            && unswept(time)
+                .filter(owner -> asset.getCreatedAt() <= owner.getRecoveredAt())
+                .isPresent());
+  }
+
+  private boolean awaitsSweep(String location, EntryContext time) {
+    Optional<StoreOwner> owner = unswept(time);
     return owner.isPresent()
-        && BlobName.parse(asset.getLocation())
+        && BlobName.parse(location)
             .filter(
                 name ->
                     !name.isUnique()
-                        || asset.getCreatedAt() <= owner.get().getRecoveredAt()
-                        || name.clockMillis() <= owner.get().getRecoveredClockMillis())
+                        || name.clockMillis() <= owner.get().getRecoveredClockMillis()
+                        || sql.first(
+                                "SELECT 1 FROM unswept_blobs WHERE location = ?",
+                                row -> true,
+                                location)
+                            .isPresent())
             .isPresent();
+  }
+
+  private Optional<StoreOwner> unswept(EntryContext time) {
+    return new VmRows(sql, time).recoveryRecords().unswept();
   }
 
   /** Whether a completed or running backup exists. */

@@ -64,6 +64,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
   }
 
+  /**
+   * The name under which the table lists the blobs that earlier VMs of a name got from a template,
+   * and that the current one has not used. No VM can have such a name.
+   */
+  public static String predecessorsOf(String vm) {
+    return vm + "/earlier";
+  }
+
   void gone(String location) {
     if (exist()) {
       sql.update("DELETE FROM former_blobs WHERE location = ?", location);
@@ -146,10 +154,14 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         .stream();
   }
 
-  /** Whether an asset that was created after this Unix time uses a blob. */
+  /** Whether an asset or a set that was created after this Unix time uses a blob. */
   public boolean hasNewerAsset(String location, long seconds) {
     return sql.first(
-            "SELECT 1 FROM assets INDEXED BY assets_by_location WHERE location = ? AND created_at > ? LIMIT 1",
+            "SELECT 1 FROM assets AS file INDEXED BY assets_by_location WHERE location = ?1 AND (created_at > ?2"
+                + (FormatFeature.SETS.isIn(formatLevel)
+                    ? " OR EXISTS (SELECT 1 FROM set_members CROSS JOIN assets ON id = set_id WHERE asset_id = file.id AND created_at > ?2)"
+                    : "")
+                + ") LIMIT 1",
             row -> true,
             location,
             seconds)
