@@ -347,38 +347,43 @@ class ErasureRulesTest {
 
   @ParameterizedTest
   @CsvSource({
-    "erased, false, false",
-    "deleted, false, false",
-    "collected, false, false",
-    "erased, true, true",
-    "deleted, true, true"
+    "1, true, true",
+    "2, true, true",
+    "2, true, false",
+    "1, false, true",
+    "2, false, false"
   })
-  void erasureTakesTheTemplateOfAnEarlierVmOfItsNameOnlyIfItHasUsedIt(
-      String earlier, boolean usesTemplate, boolean erased) {
-    Asset file = withUniqueLocation("template.file", 2);
+  void erasureTakesTheSavesOfAllEarlierVmsOfItsName(int reuses, boolean unique, boolean purged) {
+    Asset file = unique ? withUniqueLocation("b.file", 2) : withPlainLocation("b.file");
     accept(original, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
-    accept(original, template("template", file));
+    accept(original, save("b", "a", file));
     accept(original, BackupTestCommands.begin("backup"));
-    original.wall += 60;
-    fork(original, "web", file);
-    accept(original, earlier.equals("erased") ? erasureOf("web") : deletionOf("web"));
-    if (earlier.equals("collected")) {
-      accept(original, Commands.mark("web"));
+    accept(original, VmTestCommands.DELETE);
+    if (purged) {
+      accept(original, Commands.mark("a", "b"));
+      accept(original, Commands.purge(FILE.getId(), file.getId()));
     }
-    original.wall += 60;
-    accept(
-        original,
-        pause(
-            "later",
-            "",
-            set ->
-                set.clearFiles()
-                    .addMembers(ModelSets.member(usesTemplate ? file : FILE))
-                    .getSnapshotBuilder()
-                    .setVm("web")));
-    accept(original, Commands.mark("template"));
+    for (int i = 0; i < reuses; i++) {
+      original.advanceClock(60_000);
+      original.wall += 60;
+      accept(original, pause("later" + i, "", set -> {}));
+      accept(original, VmTestCommands.DELETE);
+    }
 
-    assertThat(erase("web").getLocationsList().contains(file.getLocation())).isEqualTo(erased);
+    assertThat(erase("vm").getLocationsList()).contains(FILE.getLocation(), file.getLocation());
+  }
+
+  @Test
+  void erasingTheReusedNameOfAForkCompletesTheErasureOfItsOrigin() {
+    accept(original, Commands.raiseFormatLevel(FormatFeature.SPARED_BLOBS.level()));
+    original.wall += 60;
+    fork(original, "fork");
+    assertThat(erase("vm").getKeptLocationsList()).contains(FILE.getLocation());
+    accept(original, deletionOf("fork"));
+    original.wall += 60;
+    accept(original, pause("later", "", set -> set.getSnapshotBuilder().setVm("fork")));
+
+    assertThat(erase("fork").getLocationsList()).contains(FILE.getLocation());
   }
 
   @Test

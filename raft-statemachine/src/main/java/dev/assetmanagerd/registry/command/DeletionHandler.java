@@ -36,7 +36,6 @@ import dev.assetmanagerd.registry.table.blob.DeletedPathChecksums;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -221,12 +220,7 @@ final class DeletionHandler {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
-    SnapshotRecord save = snapshots.find(id).orElse(SnapshotRecord.getDefaultInstance());
-    String vm = save.getVm();
-    boolean ofCurrentVm =
-        !vm.isEmpty()
-            && time.has(FormatFeature.SPARED_BLOBS)
-            && save.getNumber() >= new VmRows(sql, time).get(vm).getFirstNumber();
+    String vm = snapshots.find(id).map(SnapshotRecord::getVm).orElse("");
     ErasureRows erasures = new ErasureRows(sql, time);
     erasures.addFormer(vm, asset.getLocation());
     snapshots.remove(id);
@@ -234,9 +228,6 @@ final class DeletionHandler {
       sets.remove(id, member.getId());
       if (member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
         erasures.addFormer(vm, member.getLocation());
-        if (ofCurrentVm) {
-          erasures.removeFormer(ErasureRows.predecessorsOf(vm), member.getLocation());
-        }
       }
       if (SetRows.isFile(member)) {
         markFile(member, command, time, marked);

@@ -133,9 +133,7 @@ final class ErasureHandler {
             .setErasedAt(time.wallSeconds())
             .setUid(lasting ? VmRows.uid(name, vm) : "")
             .addAllHosts(vm.getFormerOwnersList());
-    List<String> locations = new ArrayList<>(rows.former(name));
-    locations.removeAll(Set.copyOf(rows.former(ErasureRows.predecessorsOf(name))));
-    for (String location : locations) {
+    for (String location : rows.former(name)) {
       boolean reserved = blobs.reserved(backend, location, time.clockMillis());
       boolean released = releaseUnlessNeeded(backend, location, time);
       // A blob at a plain location may be an imported save, so the forks that keep it are reported.

@@ -5,7 +5,6 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.EntryContext;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.SetRows;
@@ -74,20 +73,6 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
         .filter(blob -> !blob.isUnique() || (predates.test(blob) && !isOfErasedOrigin(blob)))
         .map(BlobName::location)
         .collect(Collectors.toSet());
-  }
-
-  /**
-   * Records which blobs the VM got from a template, so that erasing a later VM of its name leaves
-   * them alone. Call this before that VM's record replaces this one's.
-   */
-  void giveUpName() {
-    if (time.has(FormatFeature.SPARED_BLOBS) && vms().hasExisted(name)) {
-      ErasureRows rows = new ErasureRows(sql, time);
-      all().stream()
-          .flatMap(location -> BlobName.parse(location).stream())
-          .filter(predates())
-          .forEach(blob -> rows.addFormer(ErasureRows.predecessorsOf(name), blob.location()));
-    }
   }
 
   private Predicate<BlobName> predates() {

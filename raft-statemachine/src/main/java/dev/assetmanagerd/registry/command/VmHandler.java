@@ -115,13 +115,8 @@ final class VmHandler {
         : null;
   }
 
-  static VmRecord.Builder begin(VmRows vms, String name, EntryContext time) {
-    new VmBlobOrigins(vms.sql(), time, name).giveUpName();
-    return vms.begin(name, time.wallSeconds());
-  }
-
   static VmRecord.Builder create(VmRows vms, String name, VmOptions options, EntryContext time) {
-    VmRecord.Builder vm = begin(vms, name, time);
+    VmRecord.Builder vm = vms.begin(name, time.wallSeconds());
     return vm.setManaged(true)
         .setRevision(vm.getFirstNumber())
         .setDeletedRevision(vm.getFirstNumber())

@@ -139,7 +139,7 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
     return vms.find(name)
         .filter(vm -> !vm.getDeleted())
         .map(VmRecord::toBuilder)
-        .orElseGet(() -> VmHandler.begin(vms, name, time))
+        .orElseGet(() -> vms.begin(name, time.wallSeconds()))
         .setOptions(
             VmOptions.newBuilder()
                 .setKeep(Math.max(1, command.getKeep()))

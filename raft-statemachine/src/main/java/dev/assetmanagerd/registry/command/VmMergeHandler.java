@@ -101,9 +101,6 @@ final class VmMergeHandler {
     if (record.getSavesCount() > 0 && erasures.covers(record)) {
       return Rejections.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
     }
-    if (!VmRows.uid(name, vms.get(name)).equals(VmRows.uid(name, record.getRecord()))) {
-      new VmBlobOrigins(sql, time, name).giveUpName();
-    }
     record.getFormerLocationsList().forEach(location -> erasures.addFormer(name, location));
     sql.update("DELETE FROM vm_merges WHERE name = ?", name);
     replace(vms, record, time);

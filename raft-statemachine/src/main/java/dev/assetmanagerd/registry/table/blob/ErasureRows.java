@@ -64,14 +64,6 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
     sql.update("DELETE FROM former_blobs WHERE location = ? AND vm = ?", location, vm);
   }
 
-  /**
-   * The name under which the table lists the blobs that earlier VMs of a name got from a template,
-   * and that the current one has not used. No VM can have such a name.
-   */
-  public static String predecessorsOf(String vm) {
-    return vm + "/earlier";
-  }
-
   void gone(String location) {
     if (exist()) {
       sql.update("DELETE FROM former_blobs WHERE location = ?", location);

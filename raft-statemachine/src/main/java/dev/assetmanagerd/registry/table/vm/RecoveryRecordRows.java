@@ -8,7 +8,6 @@ import dev.assetmanagerd.registry.model.VmVersionVector;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import java.util.List;
 import java.util.Optional;
 
@@ -197,8 +196,7 @@ public record RecoveryRecordRows(Sql sql, int formatLevel, long clockMillis) {
             sequence,
             clockMillis - TOMBSTONE_MILLIS)
         > 0) {
-      sql.update(
-          "DELETE FROM former_blobs WHERE vm IN (?, ?)", name, ErasureRows.predecessorsOf(name));
+      sql.update("DELETE FROM former_blobs WHERE vm = ?", name);
     }
   }
 
