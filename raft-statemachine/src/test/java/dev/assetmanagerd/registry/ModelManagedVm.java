@@ -125,7 +125,7 @@ final class ModelManagedVm {
       return;
     }
     if (state.getDeleted()) {
-      long first = Math.max(state.getRevision() + 1, model.clock);
+      long first = Math.max(nextRevision(), model.clock);
       state
           .clearDeleted()
           .clearDiverged()
@@ -194,10 +194,15 @@ final class ModelManagedVm {
     return DONE;
   }
 
+  /** A recovery record may have no revision, which counts as 1. */
+  private long nextRevision() {
+    return Math.max(1, state.getRevision()) + 1;
+  }
+
   void delete() {
     expire(model.vms.kept(NAME), ModelVms.DELETED);
     end(state.getClaim());
-    long revision = state.getRevision() + 1;
+    long revision = nextRevision();
     state.setDeleted(true).setRevision(revision).setDeletedRevision(revision);
     changed();
   }

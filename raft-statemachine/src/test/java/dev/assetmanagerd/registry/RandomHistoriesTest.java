@@ -44,7 +44,7 @@ class RandomHistoriesTest {
 
   private final int count = Integer.getInteger("histories.count", 10_000);
   private final long secondsMax = Long.getLong("histories.seconds", 240);
-  private final long seed = Long.getLong("histories.seed", System.nanoTime());
+  private final long seed = Long.getLong("histories.seed", defaultSeed());
   private final AtomicInteger next = new AtomicInteger();
   private final AtomicInteger ended = new AtomicInteger();
   private final AtomicLong cpuNanos = new AtomicLong();
@@ -88,6 +88,12 @@ class RandomHistoriesTest {
     if (count >= COUNT_MIN) {
       assertEverythingWasMet();
     }
+  }
+
+  /** A run of CI must be repeatable with its seed. */
+  private static long defaultSeed() {
+    String ofCi = System.getenv("CI_SEED");
+    return ofCi == null ? System.nanoTime() : Long.parseLong(ofCi) * COUNT_MIN;
   }
 
   private void work(Path directory) throws IOException {

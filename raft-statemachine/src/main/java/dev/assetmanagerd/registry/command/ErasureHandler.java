@@ -215,7 +215,7 @@ final class ErasureHandler {
     for (String location : erasure.getLocationsList()) {
       // A lost upload that is newer than the erasure may have the same plain location.
       boolean released =
-          unswept && !VmBlobOrigins.isUnique(location)
+          (unswept && !VmBlobOrigins.isUnique(location))
               ? releaseUnlessNeeded(backend, location, time)
               : eraseUnlessNeeded(backend, location, time);
       if (!released && thorough) {
