@@ -181,12 +181,15 @@ class MovingTheStoreTest {
         () ->
             assertThat(node.get(node.port, "/readyz?verbose").body())
                 .contains("has moved to " + next));
+    // The node notices the move before it has elected itself.
+    HostFixture.soon(
+        () ->
+            assertThatThrownBy(() -> node.run("store", "status"))
+                .hasMessageContainingAll(
+                    "has moved to " + next, "configure that store", "_LOCAL_STORAGE_PATH"));
     assertThatThrownBy(
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
-    assertThatThrownBy(() -> node.run("store", "status"))
-        .hasMessageContainingAll(
-            "has moved to " + next, "configure that store", "_LOCAL_STORAGE_PATH");
   }
 
   @Test
