@@ -33,49 +33,49 @@
 
     <!-- Versions: the one place where they are written. -->
     <archunit.version>1.5.1</archunit.version>
-    <armeria.version>1.40.0</armeria.version>
+    <armeria.version>1.41.1</armeria.version>
     <assertj.version>3.27.7</assertj.version>
     <axe-core.version>4.11.1</axe-core.version>
-    <aws-sdk.version>2.59.7</aws-sdk.version>
-    <awaitility.version>4.4.0</awaitility.version>
+    <aws-sdk.version>2.61.7</aws-sdk.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-compress.version>1.28.0</commons-compress.version>
-    <xz.version>1.12</xz.version>
-    <zstd.version>1.6.0-1</zstd.version>
+    <xz.version>1.13</xz.version>
+    <zstd.version>1.6.0-3</zstd.version>
     <commons-lang3.version>3.22.0</commons-lang3.version>
-    <common-protos.version>2.81.0</common-protos.version>
+    <common-protos.version>2.85.0</common-protos.version>
     <errorprone.version>2.42.0</errorprone.version> <!-- 2.43 and newer need JDK 21 to run -->
     <google-java-format.version>1.28.0</google-java-format.version> <!-- the last that runs on JDK 17 -->
     <google-http-client.version>1.47.1</google-http-client.version> <!-- what sigstore-java was built with -->
-    <grpc.version>1.85.1</grpc.version>
+    <grpc.version>1.86.0</grpc.version>
     <gson.version>2.15.0</gson.version>
     <guava.version>33.8.0-jre</guava.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <httpclient.version>5.6.5</httpclient.version>
+    <httpclient.version>5.7</httpclient.version>
     <java-spiffe.version>0.8.17</java-spiffe.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jna.version>5.19.1</jna.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <logback.version>1.6.8</logback.version>
-    <micrometer.version>1.17.3</micrometer.version>
-    <netty.version>4.2.21.Final</netty.version>
+    <logback.version>1.6.10</logback.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <netty.version>4.2.22.Final</netty.version>
     <nullaway.version>0.14.4</nullaway.version>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <opentelemetry-proto.version>1.11.0-alpha</opentelemetry-proto.version>
     <picocli.version>4.7.7</picocli.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <protoc-gen-grpc-java.version>1.85.1</protoc-gen-grpc-java.version> <!-- the newest published for Linux -->
+    <protobuf.version>4.37.1</protobuf.version>
+    <protoc-gen-grpc-java.version>1.86.0</protoc-gen-grpc-java.version> <!-- the newest published for Linux -->
     <ratis.version>3.3.0</ratis.version>
     <ratis-thirdparty.version>1.1.0</ratis-thirdparty.version>
     <s3mock.version>5.2.0</s3mock.version>
     <s3mock.logback.version>1.5.38</s3mock.logback.version> <!-- what the S3 server for tests was built with -->
     <s3mock.slf4j.version>2.0.18</s3mock.slf4j.version> <!-- likewise; it does not start with newer ones -->
-    <selenium.version>4.53.0</selenium.version>
+    <selenium.version>4.55.0</selenium.version>
     <sigstore-java.version>2.0.0</sigstore-java.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml.version>2.7</snakeyaml.version>
-    <sqlite-jdbc.version>3.54.1.0</sqlite-jdbc.version>
+    <sqlite-jdbc.version>3.55.0.0</sqlite-jdbc.version>
 
     <cyclonedx-maven-plugin.version>2.9.3</cyclonedx-maven-plugin.version>
     <exec-maven-plugin.version>3.6.4</exec-maven-plugin.version> <!-- newer ones need Maven 3.9 -->
