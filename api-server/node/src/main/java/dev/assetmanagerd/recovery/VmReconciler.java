@@ -376,7 +376,10 @@ public final class VmReconciler implements LeaderJob {
     if (!run.options.dryRun() && !ownership.isRecovering()) {
       ownership.require();
     }
+    List<VmReconciliation.Result> unchanged = run.unchanged(part);
+    unchanged.forEach(result -> part.remove(result.name()));
     Batch batch = reconcile(run, part.keySet(), name -> part.getOrDefault(name, List.of()));
+    batch.results().addAll(unchanged);
     scan.advance();
     return batch;
   }

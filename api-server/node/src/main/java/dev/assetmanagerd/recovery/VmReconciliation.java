@@ -1,5 +1,6 @@
 package dev.assetmanagerd.recovery;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.base.Await;
@@ -27,6 +28,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,6 +45,7 @@ final class VmReconciliation {
   private static final Logger log = LoggerFactory.getLogger(VmReconciliation.class);
 
   private static final int ATTEMPTS = 5;
+  private static final int NAMES_PER_READ = 256;
 
   /** How long the node that registered a save usually needs to write its record. */
   private static final Duration WRITE_TIME = Duration.ofMillis(250);
@@ -69,6 +72,11 @@ final class VmReconciliation {
       List<RecoveryRecordFiles.Name> unreadable,
       Optional<VmNote> state,
       boolean advanced) {
+    /** The result for a VM whose records did not have to be read. */
+    Result(String name, List<RecoveryRecordFiles.Name> absorbed) {
+      this(name, absorbed, List.of(), Optional.empty(), false);
+    }
+
     void requireReadable() {
       if (!unreadable.isEmpty()) {
         throw damaged("the recovery record " + unreadable.get(0).file());
@@ -100,6 +108,38 @@ final class VmReconciliation {
             + " is damaged in the store; restore that file, or continue without it with \"vm recover --skip-damaged\"");
   }
 
+  /**
+   * Returns the results for the VMs that need no work, because their only record is the one that
+   * the registry has confirmed for their present state. Nearly all VMs are such, so they share
+   * reads of the registry.
+   */
+  List<Result> unchanged(Map<String, List<RecoveryRecordFiles.Name>> listed) {
+    List<Result> results = new ArrayList<>();
+    if (options.thorough()) {
+      return results;
+    }
+    for (List<String> names : Iterables.partition(listed.keySet(), NAMES_PER_READ)) {
+      results.addAll(
+          registry.readLocal(
+              view ->
+                  names.stream()
+                      .map(name -> new Result(name, listed.getOrDefault(name, List.of())))
+                      .filter(result -> isUnchanged(view.recoveryRecords(), result))
+                      .toList()));
+    }
+    return results;
+  }
+
+  private static boolean isUnchanged(RecoveryRecordRows rows, Result vm) {
+    if (vm.absorbed().size() != 1) {
+      return false;
+    }
+    RecoveryRecordFiles.Name file = vm.absorbed().get(0);
+    return rows.state(vm.name())
+            .equals(Optional.of(new RecoveryRecordRows.State(file.sequence(), file.sequence())))
+        && rows.ancestry().of(vm.name()).versions().indexOf(file.version()) == 0;
+  }
+
   /** Merges what these records of a VM have, and the registry lacks, into the registry. */
   Result merge(String name, List<RecoveryRecordFiles.Name> listed) throws IOException {
     List<RecoveryRecordFiles.Name> stored = listed;
@@ -113,7 +153,7 @@ final class VmReconciliation {
           registry.awaitLinearizable(); // this node may simply lag
         }
         if (isSettled(name, stored)) {
-          return new Result(name, stored, List.of(), Optional.empty(), false);
+          return new Result(name, stored);
         }
         // The records may be those of a cluster that has just taken the store.
         Optional<String> refusal = options.dryRun() ? Optional.empty() : ownership.look();
