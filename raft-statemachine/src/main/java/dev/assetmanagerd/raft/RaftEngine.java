@@ -7,13 +7,41 @@ import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.raft.apply.AppliedIndex;
+import dev.assetmanagerd.raft.apply.ApplyThread;
+import dev.assetmanagerd.raft.apply.RaftSnapshotter;
+import dev.assetmanagerd.raft.apply.RegistryStateMachine;
+import dev.assetmanagerd.raft.apply.RegistryTimings;
+import dev.assetmanagerd.raft.apply.ReplaceableRegistry;
+import dev.assetmanagerd.raft.apply.ReplicaHashes;
+import dev.assetmanagerd.raft.base.ClusterName;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.PeerSpec;
+import dev.assetmanagerd.raft.base.RaftView;
+import dev.assetmanagerd.raft.base.Timers;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.RaftSnapshotFiles;
 import dev.assetmanagerd.raft.data.RemovedException;
+import dev.assetmanagerd.raft.leader.LeaderTasks;
+import dev.assetmanagerd.raft.leader.LeadershipHandover;
+import dev.assetmanagerd.raft.leader.LeadershipListener;
+import dev.assetmanagerd.raft.leader.LeadershipNotifier;
+import dev.assetmanagerd.raft.membership.Membership;
+import dev.assetmanagerd.raft.membership.MembershipTracker;
+import dev.assetmanagerd.raft.membership.NodeRemovalDetector;
+import dev.assetmanagerd.raft.propose.CommandAdmission;
+import dev.assetmanagerd.raft.propose.LeaderLogWriter;
+import dev.assetmanagerd.raft.propose.LoadShedder;
+import dev.assetmanagerd.raft.propose.LogEntryFactory;
+import dev.assetmanagerd.raft.propose.ProposalQueue;
 import dev.assetmanagerd.raft.ratis.ConnectionWatchdog;
 import dev.assetmanagerd.raft.ratis.DurableVotes;
 import dev.assetmanagerd.raft.ratis.EarlyElection;
 import dev.assetmanagerd.raft.ratis.LeadershipEvidence;
+import dev.assetmanagerd.raft.read.LeaderLeaseClock;
+import dev.assetmanagerd.raft.read.LeaderReadIndex;
+import dev.assetmanagerd.raft.read.ReadBarrier;
+import dev.assetmanagerd.raft.read.ReplicaStaleness;
 import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -131,7 +159,10 @@ final class RaftEngine {
     server =
         RaftServer.newBuilder()
             .setServerId(RaftPeerId.valueOf(options.nodeId()))
-            .setGroup(RaftGroup.valueOf(groupId, Membership.initial(options, directory.joined())))
+            .setGroup(
+                RaftGroup.valueOf(
+                    groupId,
+                    Membership.initial(options.self(), options.peers(), directory.joined())))
             .setStateMachine(stateMachine)
             .setProperties(
                 options.ratis(directory.raft(), alone(options, directory)).toProperties())

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.raft.apply.RegistryTimings;
+import dev.assetmanagerd.raft.membership.Member;
+import dev.assetmanagerd.raft.membership.Members;
 import dev.assetmanagerd.raft.ratis.RatisMeasurement;
 import dev.assetmanagerd.raft.ratis.RatisMetrics;
 import dev.assetmanagerd.registry.RegistryTotals;

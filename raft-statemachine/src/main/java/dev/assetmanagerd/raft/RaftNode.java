@@ -7,9 +7,21 @@ import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.node.v1.WriteCounters;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.apply.AppliedEntryListener;
+import dev.assetmanagerd.raft.apply.ChangeHistory;
+import dev.assetmanagerd.raft.base.ClusterName;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.raft.data.DataDirectory;
+import dev.assetmanagerd.raft.leader.LeadershipListener;
+import dev.assetmanagerd.raft.leader.MemberActivityRecorder;
+import dev.assetmanagerd.raft.membership.Member;
+import dev.assetmanagerd.raft.membership.Membership;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
+import dev.assetmanagerd.raft.read.LeaderLeaseClock;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
@@ -106,7 +118,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * Proposes commands that a follower has forwarded. Fails with {@link NotLeaderException} if this
+   * Proposes commands that a follower has forwarded. Fails with {@code NotLeaderException} if this
    * node does not lead; then nothing was proposed. Otherwise fails with {@link
    * ClusterUnavailableException}.
    */
@@ -145,7 +157,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
   }
 
   /**
-   * Returns a read index to a follower. Fails with {@link NotLeaderException} if this node does not
+   * Returns a read index to a follower. Fails with {@code NotLeaderException} if this node does not
    * lead, or with {@link ClusterUnavailableException} if it cannot confirm its leadership before
    * the deadline.
    */
@@ -353,7 +365,7 @@ public final class RaftNode implements ReplicatedRegistry, AutoCloseable {
    * Transfers leadership.
    *
    * @param to id of the new leader; null for the most up-to-date member
-   * @return fails with {@link NotLeaderException} if this node does not lead, with {@link
+   * @return fails with {@code NotLeaderException} if this node does not lead, with {@link
    *     IllegalArgumentException} if there is no such member, and with {@link
    *     ClusterUnavailableException} if the member did not take over in time; then this node
    *     remains the leader

@@ -2,6 +2,7 @@ package dev.assetmanagerd.raft;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.raft.data.JoinSettings;
 import dev.assetmanagerd.raft.ratis.RatisConfig;

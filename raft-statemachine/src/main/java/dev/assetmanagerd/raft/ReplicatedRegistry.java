@@ -1,6 +1,7 @@
 package dev.assetmanagerd.raft;
 
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import java.time.Duration;
@@ -18,7 +19,7 @@ public interface ReplicatedRegistry {
    * Proposes a command to the leader, which may be any node.
    *
    * <p>The future completes when this node knows the outcome; a rejection by a business rule is an
-   * outcome. If it fails, {@link ClusterUnavailableException#outcomeUnknown()} tells whether the
+   * outcome. If it fails, {@code ClusterUnavailableException.outcomeUnknown()} tells whether the
    * command may still have been applied.
    */
   CompletableFuture<CommittedOutcome> propose(Command command, Deadline deadline);

@@ -3,6 +3,7 @@ package dev.assetmanagerd.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.raft.apply.RegistryTimings;
 import dev.assetmanagerd.raft.ratis.RatisMeasurement;
 import dev.assetmanagerd.raft.ratis.RatisMeasurement.Kind;
 import dev.assetmanagerd.registry.RegistryView;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.raft;
 
+import dev.assetmanagerd.raft.leader.LeadershipListener;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 

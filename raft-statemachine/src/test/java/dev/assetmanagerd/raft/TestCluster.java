@@ -7,10 +7,16 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.ClusterName;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.JoinSettings;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
+import dev.assetmanagerd.raft.read.LeaderLeaseClock;
 import dev.assetmanagerd.s3server.FreePorts;
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -137,12 +143,12 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Starts a node with a new id, which waits to be added. */
-  RaftNode startNew(String id) throws IOException {
+  public RaftNode startNew(String id) throws IOException {
     return startNew(id, new JoinSettings("", -1));
   }
 
   /** Starts a node with a new id, which waits to be added to a given cluster. */
-  RaftNode startNew(String id, JoinSettings cluster) throws IOException {
+  public RaftNode startNew(String id, JoinSettings cluster) throws IOException {
     if (!joined.containsKey(id)) {
       joined.put(id, newPeer(id));
     }
@@ -151,13 +157,13 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Starts a node that founds a cluster if its directory is empty. */
-  RaftNode startFounding(String id, BootstrapMembers bootstrap) throws IOException {
+  public RaftNode startFounding(String id, BootstrapMembers bootstrap) throws IOException {
     first.put(id, options -> options.bootstrap(bootstrap));
     return start(id);
   }
 
   /** The addresses of a node that was started as a new one. */
-  PeerSpec joined(String id) {
+  public PeerSpec joined(String id) {
     return Objects.requireNonNull(joined.get(id), id);
   }
 
@@ -220,7 +226,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Stops a node without notice, as far as this is possible within a process. */
-  void crash(String id) {
+  public void crash(String id) {
     isolated.add(id);
     RaftNode node = running.remove(id);
     if (node != null) {
@@ -264,7 +270,7 @@ public final class TestCluster implements AutoCloseable {
             id -> !id.isEmpty());
   }
 
-  String aFollower() {
+  public String aFollower() {
     return aFollowerOf(awaitLeader());
   }
 

@@ -31,7 +31,7 @@ public final class TestCommands {
         .build();
   }
 
-  static Command acquire(String assetId, long ttlSeconds) {
+  public static Command acquire(String assetId, long ttlSeconds) {
     return Command.newBuilder()
         .setAcquireAsset(
             AcquireAsset.newBuilder()

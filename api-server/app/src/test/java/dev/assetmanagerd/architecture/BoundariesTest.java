@@ -248,7 +248,7 @@ class BoundariesTest {
             "cluster.replica.ReplicaHashCollector",
             "connect.RequestReader",
             "http.AssetRoutes",
-            "raft.Timers",
+            "raft.base.Timers",
             "raft.ratis.SerializedAppends",
             "storage.http.HttpExchanges",
             "tls.SpiffeWorkloadClient",
@@ -264,11 +264,11 @@ class BoundariesTest {
             "agent.image.AgentReporter",
             "client.FrozenNodeWatchdog",
             "cluster.member.ClusterJoin",
-            "raft.ApplyThread",
+            "raft.apply.ApplyThread",
             // These do one piece of work.
             "cli.asset.UploadSourceFile",
             "packing.ParallelFiles",
-            "raft.ReplicaHashes",
+            "raft.apply.ReplicaHashes",
             "server.AgentRehearsal",
             "server.agent.AgentCommand",
             "server.agent.ReloadableAgent");

@@ -7,7 +7,7 @@ import dev.assetmanagerd.cluster.v1.GetClusterStatusResponse;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipRequest;
 import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.transfer.v1.GetUploadRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.raft.apply.ChangeHistory;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.watch.WatchDispatcher;
 import dev.assetmanagerd.watch.v1.Change;

@@ -30,7 +30,7 @@ import dev.assetmanagerd.cluster.v1.TransferLeadershipResponse;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterRequest;
 import dev.assetmanagerd.cluster.v1.UpgradeClusterResponse;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;

@@ -23,7 +23,7 @@ import dev.assetmanagerd.node.v1.ReadIndexResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
 import dev.assetmanagerd.node.v1.TellOfMembershipRequest;
 import dev.assetmanagerd.node.v1.TellOfMembershipResponse;
-import dev.assetmanagerd.raft.ClusterName;
+import dev.assetmanagerd.raft.base.ClusterName;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;

@@ -23,7 +23,7 @@ import dev.assetmanagerd.log.v1.LeasesExpired;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.CommittedOutcome;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;

@@ -3,7 +3,7 @@ package dev.assetmanagerd.leader;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.raft.LeadershipListener;
+import dev.assetmanagerd.raft.leader.LeadershipListener;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,9 +5,9 @@ import dev.assetmanagerd.base.Job;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.raft.ChangeHistory;
-import dev.assetmanagerd.raft.ChangeHistory.Position;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.raft.apply.ChangeHistory;
+import dev.assetmanagerd.raft.apply.ChangeHistory.Position;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
@@ -61,7 +61,7 @@ public final class WatchDispatcher implements WatchServiceGrpc.AsyncService, Aut
 
   /**
    * @param offset what positions add to log indexes; see {@link
-   *     dev.assetmanagerd.raft.LogIndexOffset}
+   *     dev.assetmanagerd.raft.leader.LogIndexOffset}
    */
   public WatchDispatcher(
       ReplicatedRegistry registry,

@@ -2,8 +2,8 @@ package dev.assetmanagerd.watch;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.raft.ChangeHistory;
-import dev.assetmanagerd.raft.ChangeHistory.Position;
+import dev.assetmanagerd.raft.apply.ChangeHistory;
+import dev.assetmanagerd.raft.apply.ChangeHistory.Position;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsResponse;
 import io.grpc.StatusRuntimeException;

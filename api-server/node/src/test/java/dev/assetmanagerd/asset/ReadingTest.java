@@ -21,7 +21,7 @@ import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.model.AssetCursor;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStore;

@@ -18,7 +18,7 @@ import dev.assetmanagerd.image.KernelImageTest;
 import dev.assetmanagerd.leader.JobSteps;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import io.grpc.Deadline;
 import java.io.IOException;

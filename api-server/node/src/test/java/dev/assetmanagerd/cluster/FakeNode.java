@@ -9,7 +9,7 @@ import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
-import dev.assetmanagerd.raft.ClusterName;
+import dev.assetmanagerd.raft.base.ClusterName;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Deadline;
 import java.util.List;

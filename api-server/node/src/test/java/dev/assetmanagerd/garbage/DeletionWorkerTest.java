@@ -21,7 +21,7 @@ import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobDeleter;

@@ -26,7 +26,7 @@ import dev.assetmanagerd.garbage.DamagedStore;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import io.grpc.Metadata;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.base.Scheduler;
-import dev.assetmanagerd.raft.ChangeHistory;
+import dev.assetmanagerd.raft.apply.ChangeHistory;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.WatchAssetsRequest;

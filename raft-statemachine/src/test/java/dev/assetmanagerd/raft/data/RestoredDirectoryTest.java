@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.raft.ClusterUnavailableException;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
-import dev.assetmanagerd.raft.CommittedOutcome;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.TestCluster;
 import dev.assetmanagerd.raft.TestCommands;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
 import dev.assetmanagerd.registry.model.LogPosition;
 import java.io.IOException;
 import java.nio.file.Files;

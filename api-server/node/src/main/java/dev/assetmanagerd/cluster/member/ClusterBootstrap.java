@@ -9,7 +9,7 @@ import dev.assetmanagerd.cluster.peer.PeerResponses;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.node.v1.GetFoundationRequest;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.raft.data.BootstrapMembers;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Deadline;

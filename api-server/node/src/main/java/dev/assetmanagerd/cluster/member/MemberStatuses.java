@@ -6,7 +6,7 @@ import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.GetNodeStatusRequest;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

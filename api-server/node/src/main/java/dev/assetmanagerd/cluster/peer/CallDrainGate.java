@@ -1,7 +1,7 @@
 package dev.assetmanagerd.cluster.peer;
 
 import dev.assetmanagerd.connect.CallEndNotifier;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;

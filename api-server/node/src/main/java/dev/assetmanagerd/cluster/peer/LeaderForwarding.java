@@ -4,7 +4,7 @@ import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.MethodAccessRule;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
-import dev.assetmanagerd.raft.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;

@@ -5,7 +5,7 @@ import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
 import dev.assetmanagerd.node.v1.ReplicaHash;
-import dev.assetmanagerd.raft.ClusterName;
+import dev.assetmanagerd.raft.base.ClusterName;
 import io.grpc.Deadline;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -13,8 +13,8 @@ import java.util.concurrent.CompletableFuture;
 /**
  * The operations of this node that other nodes can request. Thread-safe, non-blocking.
  *
- * <p>Futures fail with {@link dev.assetmanagerd.raft.NotLeaderException} if the node must lead and
- * does not, otherwise with {@link dev.assetmanagerd.raft.ClusterUnavailableException}.
+ * <p>Futures fail with {@link dev.assetmanagerd.raft.base.NotLeaderException} if the node must lead
+ * and does not, otherwise with {@link dev.assetmanagerd.raft.base.ClusterUnavailableException}.
  */
 public interface LocalNode {
   /** Proposes commands and waits until they are applied. This node must lead. */

@@ -16,7 +16,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.node.v1.LeaveIfDeviatingRequest;
 import dev.assetmanagerd.node.v1.ProposeRequest;
-import dev.assetmanagerd.raft.Member;
+import dev.assetmanagerd.raft.membership.Member;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
 import io.grpc.Status;

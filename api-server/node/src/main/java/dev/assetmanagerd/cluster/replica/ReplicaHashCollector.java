@@ -6,7 +6,7 @@ import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.GetReplicaHashRequest;
 import dev.assetmanagerd.node.v1.ReplicaHash;
-import dev.assetmanagerd.raft.Member;
+import dev.assetmanagerd.raft.membership.Member;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

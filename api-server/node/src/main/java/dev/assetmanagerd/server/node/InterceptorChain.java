@@ -9,7 +9,7 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.fleet.AgentClusterIdCheck;
 import dev.assetmanagerd.guard.VmAccessGuard;
-import dev.assetmanagerd.raft.LogIndexOffset;
+import dev.assetmanagerd.raft.leader.LogIndexOffset;
 import dev.assetmanagerd.telemetry.CallLog;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;

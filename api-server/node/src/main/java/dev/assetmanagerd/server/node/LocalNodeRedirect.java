@@ -6,7 +6,7 @@ import com.linecorp.armeria.server.DecoratingHttpServiceFunction;
 import com.linecorp.armeria.server.HttpService;
 import com.linecorp.armeria.server.ServiceRequestContext;
 import dev.assetmanagerd.config.HostPort;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Arrays;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.server.node;
 
 import dev.assetmanagerd.call.CallHeaders;
-import dev.assetmanagerd.raft.LogIndexOffset;
+import dev.assetmanagerd.raft.leader.LogIndexOffset;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;

@@ -15,7 +15,7 @@ import dev.assetmanagerd.guard.VmAccessGuard;
 import dev.assetmanagerd.http.AssetRoutes;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.packing.v1.Packing;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.server.daemon.ElasticThreadPool;
 import dev.assetmanagerd.server.daemon.HttpServers;
 import dev.assetmanagerd.server.health.HealthPages;

@@ -66,12 +66,13 @@ import dev.assetmanagerd.process.ProgramVersion;
 import dev.assetmanagerd.pull.ImageService;
 import dev.assetmanagerd.pull.ImageTagRefresh;
 import dev.assetmanagerd.pull.PullRunner;
-import dev.assetmanagerd.raft.LogIndexOffset;
 import dev.assetmanagerd.raft.RaftNode;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.raft.leader.LogIndexOffset;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
+import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
@@ -229,7 +230,8 @@ record NodeFeatures(
         config.cluster().replicaCheckInterval());
     AuditRetention.start(
         node, new AuditPolicy(config.audit().retentionMillis(), config.audit().maxEvents()));
-    LogIndexOffset offset = new LogIndexOffset(raft);
+    LogIndexOffset offset =
+        new LogIndexOffset(raft.lineage(), () -> raft.query(RegistryView::recordedMembers));
     WatchDispatcher watches = startWatches(node, raft, offset);
     SysdumpFiles.start(node, resources, member);
     startConsole(node, resources, member);

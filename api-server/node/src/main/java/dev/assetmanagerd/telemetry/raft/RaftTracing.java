@@ -2,9 +2,9 @@ package dev.assetmanagerd.telemetry.raft;
 
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
-import dev.assetmanagerd.raft.AppliedEntryListener;
-import dev.assetmanagerd.raft.PeerLink;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.raft.apply.AppliedEntryListener;
+import dev.assetmanagerd.raft.base.PeerLink;
 import dev.assetmanagerd.telemetry.Tracing;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.telemetry.raft;
 
-import dev.assetmanagerd.raft.RegistryTimings;
+import dev.assetmanagerd.raft.apply.RegistryTimings;
 import io.micrometer.core.instrument.DistributionSummary;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;

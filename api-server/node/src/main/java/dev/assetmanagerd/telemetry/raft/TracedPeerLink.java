@@ -2,9 +2,9 @@ package dev.assetmanagerd.telemetry.raft;
 
 import dev.assetmanagerd.node.v1.ProposeRequest;
 import dev.assetmanagerd.node.v1.ProposeResponse;
-import dev.assetmanagerd.raft.ClusterName;
-import dev.assetmanagerd.raft.PeerLink;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.ClusterName;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.telemetry.raft;
 
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.raft.CommittedOutcome;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
+import dev.assetmanagerd.raft.propose.CommittedOutcome;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.telemetry.CallTrace;
 import io.grpc.Deadline;

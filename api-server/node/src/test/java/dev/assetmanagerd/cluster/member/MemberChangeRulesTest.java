@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.assetmanagerd.cluster.peer.MembershipException;
 import dev.assetmanagerd.cluster.peer.MembershipException.Rule;
-import dev.assetmanagerd.raft.Member;
-import dev.assetmanagerd.raft.Members;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
+import dev.assetmanagerd.raft.membership.Member;
+import dev.assetmanagerd.raft.membership.Members;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;

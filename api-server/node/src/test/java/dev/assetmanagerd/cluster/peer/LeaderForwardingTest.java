@@ -15,7 +15,7 @@ import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc.GarbageServiceBlockingStub;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Context;
 import io.grpc.Deadline;

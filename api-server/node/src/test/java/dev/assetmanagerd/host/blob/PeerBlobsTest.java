@@ -11,7 +11,7 @@ import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.node.v1.NodeServiceGrpc;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
-import dev.assetmanagerd.raft.PeerSpec;
+import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;

@@ -7,7 +7,7 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.prepare.PrepareCounters;
 import dev.assetmanagerd.leader.JobSteps;
-import dev.assetmanagerd.raft.LeadershipListener;
+import dev.assetmanagerd.raft.leader.LeadershipListener;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.ServerServiceDefinition;

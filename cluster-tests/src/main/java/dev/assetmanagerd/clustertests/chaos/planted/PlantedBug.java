@@ -64,7 +64,7 @@ public enum PlantedBug {
           "scheduler.clock()::millis,\n              System::nanoTime,",
           "scheduler.clock()::millis, () -> System.currentTimeMillis() * 1_000_000L,"),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/LogEntryFactory.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/propose/LogEntryFactory.java",
           "if (millis > ADVANCE_MILLIS_MAX) {",
           "if (millis < 0) { countedNanos = now; } else if (millis == Long.MAX_VALUE) {")),
   /** Idle times are measured by a wall clock. */
@@ -80,7 +80,7 @@ public enum PlantedBug {
       "partition-leader",
       ImmutableSet.of(CheckNames.LINEARIZABLE, CheckNames.OBSERVED),
       new Edit(
-          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/LeaderReadIndex.java",
+          "raft-statemachine/src/main/java/dev/assetmanagerd/raft/read/LeaderReadIndex.java",
           "return majority && raft.leading() && raft.term() == term ? index : -1;",
           "return (majority || raft.leading()) && raft.leading() ? index : -1;")),
   /** A follower answers reads before it has applied all committed entries. */

@@ -1,8 +1,0 @@
-package dev.assetmanagerd.raft;
-
-/**
- * Identifies a cluster and its lineage. Nodes ignore messages meant for any other.
- *
- * @param lineage see {@link RaftNode#lineage}; may be empty
- */
-public record ClusterName(String clusterId, String lineage) {}

@@ -1,0 +1,432 @@
+package dev.assetmanagerd.raft.propose;
+
+import static dev.assetmanagerd.raft.base.ClusterUnavailableException.stopping;
+
+import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.node.v1.ProposeRequest;
+import dev.assetmanagerd.node.v1.ProposeResponse;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
+import dev.assetmanagerd.raft.base.NotLeaderException;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.RaftView;
+import dev.assetmanagerd.raft.base.Timers;
+import io.grpc.Deadline;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Batches commands and sends them to the leader, which is either this node or one reached through
+ * the {@link PeerLink}.
+ *
+ * <pre>
+ *   propose ──► waiting ──► batch in flight ──► outcome, or unknown
+ *                  ▲               │
+ *                  └── not proposed: again after a while
+ * </pre>
+ *
+ * <p>A command is sent immediately if no batch is in flight. Otherwise it joins the next batch,
+ * which is sent early if it is full, or if the previous batch is slow or went to another leader.
+ * Commands that were certainly not proposed are retried until their deadline. Commands with an
+ * unknown outcome are never retried, because only the caller knows whether that is safe. Every
+ * future completes by its deadline.
+ *
+ * <p>Thread-safe.
+ */
+public final class ProposalQueue {
+  /** Largest command; larger ones are rejected, since no entry could hold them. */
+  static final int COMMAND_BYTES_MAX = 1 << 20;
+
+  static final int BATCH_COMMANDS_MAX = 512;
+  static final int BATCH_BYTES_MAX = 1 << 20;
+  public static final int WAITING_COMMANDS_MAX = 8192;
+  static final long WAITING_BYTES_MAX = 32L << 20;
+
+  /** The maximum number of batches in flight to one leader. */
+  private static final int IN_FLIGHT_MAX = 4;
+
+  /**
+   * How long a batch in flight may delay the next one. Waiting makes batches larger and so cheaper
+   * per command, but the batch in flight may have been lost.
+   */
+  private static final long SLOW_MILLIS = 50;
+
+  private static final Backoff BACKOFF = Backoff.ofMillis(5, 200);
+
+  /** How long a batch still counts as in flight after all its deadlines have passed. */
+  private static final long GRACE_MILLIS = 1_000;
+
+  private record Flight(@Nullable String leader, long sentNanos) {}
+
+  private final RaftView raft;
+  private final LeaderLogWriter log;
+  private final PeerLink link;
+  private final Timers timers;
+  private final Executor executor;
+  private final LoadShedder shedding;
+
+  private final ArrayDeque<PendingCommand> waiting = new ArrayDeque<>();
+  private final IdentityHashMap<List<PendingCommand>, Flight> sent = new IdentityHashMap<>();
+  private long waitingBytes;
+  private int failuresInARow;
+  private boolean pumpScheduled;
+  private boolean slowCheckScheduled;
+  private int holds;
+  private CompletableFuture<Void> idle = new CompletableFuture<>();
+  private boolean closed;
+
+  /**
+   * @param executor sends delayed batches, because an append may block on a Ratis lock and the
+   *     timer thread must not
+   * @param shedding decides which commands to reject under overload
+   */
+  public ProposalQueue(
+      RaftView raft,
+      LeaderLogWriter log,
+      PeerLink link,
+      Timers timers,
+      Executor executor,
+      LoadShedder shedding) {
+    this.executor = executor;
+    this.shedding = shedding;
+    this.raft = raft;
+    this.log = log;
+    this.link = link;
+    this.timers = timers;
+  }
+
+  /**
+   * Queues a command for the leader. The future may fail with {@link ClusterUnavailableException}.
+   */
+  public CompletableFuture<CommittedOutcome> propose(Command command, Deadline deadline) {
+    ClusterUnavailableException refusal = shedding.refusal(command, deadline);
+    if (refusal != null) {
+      return CompletableFuture.failedFuture(refusal);
+    }
+    CompletableFuture<CommittedOutcome> outcome = propose(List.of(command), deadline, false).get(0);
+    shedding.watch(outcome);
+    return outcome;
+  }
+
+  /**
+   * Proposes commands that a follower has forwarded. Fails with {@link NotLeaderException} if this
+   * node is not the leader and nothing was proposed.
+   */
+  public CompletableFuture<ProposeResponse> proposeHere(List<Command> commands, Deadline deadline) {
+    List<CompletableFuture<CommittedOutcome>> results = propose(commands, deadline, true);
+    return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+        .handle((done, failure) -> ProposalResults.combine(results, failure != null));
+  }
+
+  /**
+   * Sends waiting commands without further back-off, because the leader changed or became ready.
+   */
+  public void wake() {
+    synchronized (this) {
+      failuresInARow = 0;
+      pumpScheduled = false;
+    }
+    pump();
+  }
+
+  /**
+   * Stops appending to this node's log until {@link #resume}, because an entry in flight during a
+   * leadership transfer would have an unknown outcome. New commands wait for the next leader.
+   *
+   * @return completes when nothing is in flight
+   */
+  public CompletableFuture<Void> hold() {
+    synchronized (this) {
+      holds++;
+      if (!sent.isEmpty()) {
+        idle = idle.isDone() ? new CompletableFuture<>() : idle;
+        return idle.copy();
+      }
+    }
+    return CompletableFuture.allOf();
+  }
+
+  /** Ends one {@link #hold}. */
+  public void resume() {
+    synchronized (this) {
+      holds--;
+    }
+    pump();
+  }
+
+  /** Fails the commands still in flight at shutdown, with an unknown outcome. */
+  public void closeInFlight() {
+    List<List<PendingCommand>> left;
+    synchronized (this) {
+      left = List.copyOf(sent.keySet());
+    }
+    var failure =
+        new ClusterUnavailableException(
+            Reason.STOPPING, true, "this node stopped before it knew the outcome");
+    left.forEach(batch -> batch.forEach(pending -> pending.fail(failure)));
+  }
+
+  /** Counts the commands that are queued or in flight. */
+  public synchronized int pending() {
+    return waiting.size() + sent.keySet().stream().mapToInt(List::size).sum();
+  }
+
+  /** Fails all queued commands and rejects new ones. */
+  public void close() {
+    List<PendingCommand> left;
+    synchronized (this) {
+      closed = true;
+      left = new ArrayList<>(waiting);
+      waiting.clear();
+      waitingBytes = 0;
+    }
+    left.forEach(pending -> pending.fail(stopping()));
+  }
+
+  private List<CompletableFuture<CommittedOutcome>> propose(
+      List<Command> commands, Deadline deadline, boolean hereOnly) {
+    List<PendingCommand> added = new ArrayList<>(commands.size());
+    for (Command command : commands) {
+      added.add(new PendingCommand(command, deadline, hereOnly));
+    }
+    ClusterUnavailableException refusal = enqueue(added);
+    for (PendingCommand pending : added) {
+      if (refusal != null) {
+        pending.fail(refusal);
+      } else if (pending.bytes() <= COMMAND_BYTES_MAX) {
+        pending.expireWith(timers, () -> tooLate(pending));
+      } else {
+        pending.complete(new CommittedOutcome(ProposalResults.tooLarge(pending), 0));
+      }
+    }
+    pump();
+    return added.stream().map(PendingCommand::future).toList();
+  }
+
+  /** Queues the commands and returns null, or queues none and returns the reason. */
+  private synchronized @Nullable ClusterUnavailableException enqueue(List<PendingCommand> added) {
+    if (closed) {
+      return stopping();
+    }
+    long bytes = added.stream().mapToLong(PendingCommand::bytes).sum();
+    if (waiting.size() + added.size() > WAITING_COMMANDS_MAX
+        || waitingBytes + bytes > Math.max(WAITING_BYTES_MAX, bytes)) {
+      return new ClusterUnavailableException(
+          Reason.OVERLOADED,
+          false,
+          "%d commands of %d bytes are already waiting".formatted(waiting.size(), waitingBytes));
+    }
+    for (PendingCommand pending : added) {
+      if (pending.bytes() <= COMMAND_BYTES_MAX) {
+        waiting.add(pending);
+        waitingBytes += pending.bytes();
+      }
+    }
+    return null;
+  }
+
+  /** Sends as many batches as may be in flight. */
+  private void pump() {
+    while (true) {
+      List<PendingCommand> misdirected = List.of();
+      List<PendingCommand> batch = List.of();
+      String leader = raft.leaderId();
+      boolean here = raft.self().equals(leader);
+      boolean ready = here ? raft.leadingReady() : leader != null;
+      synchronized (this) {
+        if (!here) {
+          misdirected = takeMisdirected();
+        }
+        boolean held = here && holds > 0;
+        if (!waiting.isEmpty() && !closed && !held && maySend(leader)) {
+          if (ready && !pumpScheduled) {
+            batch = takeBatch();
+          } else {
+            shedding.forget();
+            schedulePump();
+          }
+        }
+        if (!batch.isEmpty()) {
+          sent.put(batch, new Flight(leader, System.nanoTime()));
+        }
+      }
+      misdirected.forEach(pending -> pending.fail(new NotLeaderException(leader)));
+      if (batch.isEmpty()) {
+        return;
+      }
+      send(batch, here ? null : leader);
+    }
+  }
+
+  /** Whether another batch may be sent now. If it is only too early, schedules another attempt. */
+  private boolean maySend(@Nullable String leader) {
+    int inFlight = 0;
+    long waitMillis = 0;
+    for (Flight flight : sent.values()) {
+      if (Objects.equals(flight.leader(), leader)) {
+        inFlight++;
+        long ageMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - flight.sentNanos());
+        waitMillis = Math.max(waitMillis, SLOW_MILLIS - ageMillis);
+      }
+    }
+    if (inFlight >= IN_FLIGHT_MAX) {
+      return false;
+    }
+    if (waitMillis == 0
+        || waiting.size() >= BATCH_COMMANDS_MAX
+        || waitingBytes >= BATCH_BYTES_MAX) {
+      return true;
+    }
+    if (!slowCheckScheduled) {
+      slowCheckScheduled = true;
+      timers.after(
+          waitMillis,
+          () -> {
+            synchronized (this) {
+              slowCheckScheduled = false;
+            }
+            executor.execute(this::pump);
+          });
+    }
+    return false;
+  }
+
+  private List<PendingCommand> takeMisdirected() {
+    List<PendingCommand> taken = new ArrayList<>();
+    waiting.removeIf(
+        pending -> {
+          if (pending.hereOnly()) {
+            taken.add(pending);
+            waitingBytes -= pending.bytes();
+          }
+          return pending.hereOnly();
+        });
+    return taken;
+  }
+
+  private List<PendingCommand> takeBatch() {
+    List<PendingCommand> batch = new ArrayList<>();
+    long bytes = 0;
+    while (!waiting.isEmpty() && batch.size() < BATCH_COMMANDS_MAX) {
+      PendingCommand next = waiting.element();
+      if (!batch.isEmpty() && bytes + next.bytes() > BATCH_BYTES_MAX) {
+        break;
+      }
+      waiting.remove();
+      waitingBytes -= next.bytes();
+      if (next.markSent()) { // else it has expired
+        bytes += next.bytes();
+        batch.add(next);
+      }
+    }
+    return batch;
+  }
+
+  /** Suspends sending for a back-off period, or until {@link #wake} is called. */
+  private void schedulePump() {
+    if (pumpScheduled) {
+      return;
+    }
+    pumpScheduled = true;
+    long delay = BACKOFF.pause(failuresInARow).toMillis();
+    timers.after(
+        delay,
+        () -> {
+          synchronized (this) {
+            pumpScheduled = false;
+          }
+          executor.execute(this::pump);
+        });
+  }
+
+  private void send(List<PendingCommand> batch, @Nullable String leader) {
+    List<Command> commands = batch.stream().map(PendingCommand::command).toList();
+    Deadline latest = batch.get(0).deadline();
+    for (PendingCommand pending : batch) {
+      latest = latest.isBefore(pending.deadline()) ? pending.deadline() : latest;
+    }
+    CompletableFuture<ProposeResponse> response;
+    try {
+      response = leader == null ? log.append(commands) : forward(commands, leader, latest);
+    } catch (RuntimeException e) {
+      response = CompletableFuture.failedFuture(e);
+    }
+    // Each command has its own timeout. This one stops a lost batch from blocking later ones.
+    var bounded =
+        timers.bound(
+            response,
+            latest.offset(GRACE_MILLIS, TimeUnit.MILLISECONDS),
+            () -> new ClusterUnavailableException(Reason.DEADLINE, true, "no answer in time"));
+    var unused = bounded.whenComplete((value, failure) -> finish(batch, value, failure));
+  }
+
+  private CompletableFuture<ProposeResponse> forward(
+      List<Command> commands, String leader, Deadline deadline) {
+    var request = ProposeRequest.newBuilder().addAllCommands(commands).build();
+    // Copied, because our timeout must not complete a future that the link owns.
+    return link.propose(leader, request, deadline).copy();
+  }
+
+  private void finish(
+      List<PendingCommand> batch, @Nullable ProposeResponse response, @Nullable Throwable thrown) {
+    Throwable failure = thrown instanceof CompletionException e ? e.getCause() : thrown;
+    boolean again = failure != null && ProposalResults.isNotProposed(failure);
+    CompletableFuture<Void> drained;
+    synchronized (this) {
+      sent.remove(batch);
+      drained = sent.isEmpty() ? idle : new CompletableFuture<>();
+      failuresInARow = again ? failuresInARow + 1 : 0;
+      if (again && !closed) {
+        putBack(batch);
+        schedulePump();
+      }
+    }
+    if (response != null) {
+      ProposalResults.deliver(batch, response);
+    } else if (!again || isClosed()) {
+      ProposalResults.fail(batch, failure);
+    }
+    drained.complete(null);
+    pump();
+  }
+
+  private synchronized boolean isClosed() {
+    return closed;
+  }
+
+  /** Returns a batch to the front of the queue, keeping its order. */
+  private void putBack(List<PendingCommand> batch) {
+    for (int i = batch.size() - 1; i >= 0; i--) {
+      PendingCommand pending = batch.get(i);
+      if (pending.markWaiting()) {
+        waiting.addFirst(pending);
+        waitingBytes += pending.bytes();
+      }
+    }
+  }
+
+  private ClusterUnavailableException tooLate(PendingCommand pending) {
+    synchronized (this) {
+      if (waiting.remove(pending)) {
+        waitingBytes -= pending.bytes();
+      }
+    }
+    if (pending.sent()) {
+      return new ClusterUnavailableException(
+          Reason.DEADLINE, true, "no outcome was known at the deadline");
+    }
+    return raft.leaderId() == null
+        ? ClusterUnavailableException.noLeader()
+        : new ClusterUnavailableException(
+            Reason.DEADLINE, false, "the command was not proposed before the deadline");
+  }
+}

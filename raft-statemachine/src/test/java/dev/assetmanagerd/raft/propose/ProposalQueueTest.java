@@ -1,0 +1,96 @@
+package dev.assetmanagerd.raft.propose;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.google.common.reflect.Reflection;
+import dev.assetmanagerd.node.v1.ProposeRequest;
+import dev.assetmanagerd.node.v1.ProposeResponse;
+import dev.assetmanagerd.raft.TestCommands;
+import dev.assetmanagerd.raft.base.PeerLink;
+import dev.assetmanagerd.raft.base.RaftView;
+import dev.assetmanagerd.raft.base.Timers;
+import io.grpc.Deadline;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftServer;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The queue of a follower whose batches are never answered. */
+class ProposalQueueTest {
+  private record Batch(String leader, int commands) {}
+
+  private final List<Batch> batches = new CopyOnWriteArrayList<>();
+  private final Timers timers = new Timers("test");
+  private volatile String leader = "n1";
+  private final ProposalQueue queue =
+      new ProposalQueue(
+          new RaftView(follower()),
+          null,
+          silentLink(),
+          timers,
+          Runnable::run,
+          new LoadShedder(Duration.ofSeconds(1), System::nanoTime));
+
+  @AfterEach
+  void close() {
+    timers.close();
+  }
+
+  @Test
+  void lostBatchHoldsUpNoLaterCommand() {
+    propose();
+    propose();
+
+    await().until(() -> batches.size() == 2);
+  }
+
+  @Test
+  void batchesToAFormerLeaderHoldUpNothing() {
+    for (int i = 1; i <= 4; i++) {
+      int sent = i;
+      propose();
+      await().until(() -> batches.size() == sent);
+    }
+    propose();
+    propose();
+    assertThat(batches).hasSize(4);
+
+    leader = "n2";
+    queue.wake();
+
+    await().until(() -> batches.contains(new Batch("n2", 2)));
+  }
+
+  private void propose() {
+    var unused = queue.propose(TestCommands.register("a"), Deadline.after(1, TimeUnit.HOURS));
+  }
+
+  private RaftServer.Division follower() {
+    DivisionInfo info =
+        Reflection.newProxy(
+            DivisionInfo.class,
+            (proxy, method, arguments) ->
+                method.getName().equals("getLeaderId") ? RaftPeerId.valueOf(leader) : false);
+    return Reflection.newProxy(
+        RaftServer.Division.class,
+        (proxy, method, arguments) ->
+            method.getName().equals("getInfo") ? info : RaftPeerId.valueOf("n3"));
+  }
+
+  private PeerLink silentLink() {
+    return Reflection.newProxy(
+        PeerLink.class,
+        (proxy, method, arguments) -> {
+          int commands = ((ProposeRequest) arguments[1]).getCommandsCount();
+          batches.add(new Batch((String) arguments[0], commands));
+          return new CompletableFuture<ProposeResponse>();
+        });
+  }
+}
