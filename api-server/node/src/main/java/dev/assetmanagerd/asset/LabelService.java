@@ -1,7 +1,7 @@
 package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -17,13 +17,12 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.command.LabelHandler;
 import io.grpc.Deadline;
-import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /** Reads and changes the labels of assets. */
-public final class LabelService implements LabelServiceGrpc.AsyncService {
+public final class LabelService {
   private static final int MAX_EDITS = 16;
 
   /** A command must fit into a batch that a follower sends to the leader. */
@@ -37,9 +36,9 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
     this.signatures = signatures;
   }
 
-  @Override
-  public void getLabels(GetLabelsRequest request, StreamObserver<GetLabelsResponse> response) {
-    UnaryResponses.answer(request, response, this::get);
+  public void bindTo(RpcTable rpcs) {
+    rpcs.async(LabelServiceGrpc.getGetLabelsMethod(), this::get);
+    rpcs.blocking(LabelServiceGrpc.getChangeLabelsMethod(), this::change);
   }
 
   private CompletableFuture<GetLabelsResponse> get(CallScope scope, GetLabelsRequest request) {
@@ -52,12 +51,6 @@ public final class LabelService implements LabelServiceGrpc.AsyncService {
                 .putAllLabels(AssetReads.found(view, "asset_id", id).getLabelsMap())
                 .setRevision(view.labelRevision(id))
                 .build());
-  }
-
-  @Override
-  public void changeLabels(
-      ChangeLabelsRequest request, StreamObserver<ChangeLabelsResponse> response) {
-    UnaryResponses.answerBlocking(response, () -> change(CallScope.current(), request));
   }
 
   private ChangeLabelsResponse change(CallScope scope, ChangeLabelsRequest request) {

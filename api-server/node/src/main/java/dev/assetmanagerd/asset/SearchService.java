@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -16,13 +17,12 @@ import dev.assetmanagerd.registry.table.search.SearchFilter;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsResponse;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
-import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the searches of the command line and the console. */
-public final class SearchService implements SearchServiceGrpc.AsyncService, AutoCloseable {
+public final class SearchService implements AutoCloseable {
   private static final int WORDS_MAX = 8;
   private static final int IDS_MAX = 1000;
 
@@ -35,9 +35,8 @@ public final class SearchService implements SearchServiceGrpc.AsyncService, Auto
     this.registry = registry;
   }
 
-  @Override
-  public void findAssets(FindAssetsRequest request, StreamObserver<FindAssetsResponse> response) {
-    UnaryResponses.answerOn(threads, "text", response, () -> find(request));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(SearchServiceGrpc.getFindAssetsMethod(), threads, "text", this::find);
   }
 
   private FindAssetsResponse find(FindAssetsRequest request) {

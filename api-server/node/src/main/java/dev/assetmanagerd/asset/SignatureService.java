@@ -3,7 +3,7 @@ package dev.assetmanagerd.asset;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -25,7 +25,6 @@ import dev.assetmanagerd.signature.v1.RemoveSignaturesResponse;
 import dev.assetmanagerd.signature.v1.SignatureDetails;
 import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import io.grpc.Deadline;
-import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -34,7 +33,7 @@ import java.util.concurrent.CompletableFuture;
  * Adds and removes signatures of registered assets, and tells what the policy of this node makes of
  * them.
  */
-public final class SignatureService implements SignatureServiceGrpc.AsyncService {
+public final class SignatureService {
   private final RegistryAccess registry;
   private final SignatureCheck check;
   private final SignatureSelection slots;
@@ -45,10 +44,10 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
     this.slots = new SignatureSelection(registry, check);
   }
 
-  @Override
-  public void addSignature(
-      AddSignatureRequest request, StreamObserver<AddSignatureResponse> response) {
-    UnaryResponses.answerBlocking(response, () -> add(CallScope.current(), request));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(SignatureServiceGrpc.getAddSignatureMethod(), this::add);
+    rpcs.blocking(SignatureServiceGrpc.getRemoveSignaturesMethod(), this::remove);
+    rpcs.async(SignatureServiceGrpc.getGetSignaturesMethod(), this::get);
   }
 
   private AddSignatureResponse add(CallScope scope, AddSignatureRequest request) {
@@ -63,12 +62,6 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
                     .setSignature(slots.toAdd(id, signature, deadline)));
     registry.proposeAndWait(scope, scope.keyed(command), deadline);
     return AddSignatureResponse.newBuilder().setRefusal(refusalAfter(scope, id, deadline)).build();
-  }
-
-  @Override
-  public void removeSignatures(
-      RemoveSignaturesRequest request, StreamObserver<RemoveSignaturesResponse> response) {
-    UnaryResponses.answerBlocking(response, () -> remove(CallScope.current(), request));
   }
 
   private RemoveSignaturesResponse remove(CallScope scope, RemoveSignaturesRequest request) {
@@ -132,12 +125,6 @@ public final class SignatureService implements SignatureServiceGrpc.AsyncService
             registry.readApplied(scope.writeIndex().orElse(0), view -> verdict(view, id, false)),
             deadline)
         .getRefusal();
-  }
-
-  @Override
-  public void getSignatures(
-      GetSignaturesRequest request, StreamObserver<GetSignaturesResponse> response) {
-    UnaryResponses.answer(request, response, this::get);
   }
 
   private CompletableFuture<GetSignaturesResponse> get(

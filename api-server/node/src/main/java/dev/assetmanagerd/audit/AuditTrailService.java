@@ -6,19 +6,18 @@ import dev.assetmanagerd.audit.v1.ListEventsResponse;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.PageLimits;
 import dev.assetmanagerd.call.PageToken;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
-import io.grpc.stub.StreamObserver;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** What operators may ask about who changed what. */
-public final class AuditTrailService implements AuditServiceGrpc.AsyncService {
+public final class AuditTrailService {
   private static final Pattern METHOD = Pattern.compile("[A-Za-z]*(/?[A-Za-z]+)?|[a-z_]+");
 
   private final RegistryAccess registry;
@@ -27,9 +26,8 @@ public final class AuditTrailService implements AuditServiceGrpc.AsyncService {
     this.registry = registry;
   }
 
-  @Override
-  public void listEvents(ListEventsRequest request, StreamObserver<ListEventsResponse> response) {
-    UnaryResponses.answer(request, response, this::list);
+  public void bindTo(RpcTable rpcs) {
+    rpcs.async(AuditServiceGrpc.getListEventsMethod(), this::list);
   }
 
   private CompletableFuture<ListEventsResponse> list(CallScope scope, ListEventsRequest request) {

@@ -75,10 +75,11 @@ public final class BackupFeature {
 
     ExecutorService calls = node.threads(Threads.unqueued("backup-call-%d", MAX_CALLS));
     node.closeAtStop(calls::shutdownNow);
-    node.servePlain(
-        BackupServiceGrpc.bindService(
-            new BackupService(
-                options, place, registry, maker, node.leader(), retention, blobs, calls)));
+    node.plainRpcs()
+        .add(
+            BackupServiceGrpc.bindService(
+                new BackupService(
+                    options, place, registry, maker, node.leader(), retention, blobs, calls)));
 
     JobSchedule checks = JobSchedule.every(pause(options.interval())).firstAfter(SHORTEST_PAUSE);
     if (place.isPresent() && !options.interval().isZero()) {

@@ -6,18 +6,17 @@ import dev.assetmanagerd.build.v1.ListBuildsRequest;
 import dev.assetmanagerd.build.v1.ListBuildsResponse;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.PageLimits;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
-import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The service that lists automatic builds for operators. */
-public final class BuildListService implements BuildServiceGrpc.AsyncService {
+public final class BuildListService {
   /** A page token is the last key of the previous page. */
   private static final Pattern TOKEN = Pattern.compile("[0-9a-f]{64}");
 
@@ -27,9 +26,8 @@ public final class BuildListService implements BuildServiceGrpc.AsyncService {
     this.registry = registry;
   }
 
-  @Override
-  public void listBuilds(ListBuildsRequest request, StreamObserver<ListBuildsResponse> response) {
-    UnaryResponses.answer(request, response, this::list);
+  public void bindTo(RpcTable rpcs) {
+    rpcs.async(BuildServiceGrpc.getListBuildsMethod(), this::list);
   }
 
   private CompletableFuture<ListBuildsResponse> list(CallScope scope, ListBuildsRequest request) {

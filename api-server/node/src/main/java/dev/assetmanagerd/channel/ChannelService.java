@@ -4,7 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -31,7 +31,6 @@ import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
-import io.grpc.stub.StreamObserver;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -39,7 +38,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /** Moves, reads and deletes channels. */
-public final class ChannelService implements ChannelServiceGrpc.AsyncService {
+public final class ChannelService {
   private static final Duration DEFAULT_WARM_TIMEOUT = Duration.ofHours(1);
 
   private final RegistryAccess registry;
@@ -58,11 +57,14 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
     this.signatures = signatures;
   }
 
-  @Override
-  public void moveChannel(
-      MoveChannelRequest request, StreamObserver<MoveChannelResponse> response) {
-    UnaryResponses.answerBlocking(
-        response, () -> MoveChannelResponse.newBuilder().setChannel(move(request)).build());
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(
+        ChannelServiceGrpc.getMoveChannelMethod(),
+        request -> MoveChannelResponse.newBuilder().setChannel(move(request)).build());
+    rpcs.blocking(ChannelServiceGrpc.getRollBackChannelMethod(), this::rollBackChannel);
+    rpcs.async(ChannelServiceGrpc.getGetChannelMethod(), this::get);
+    rpcs.async(ChannelServiceGrpc.getListChannelsMethod(), this::listChannels);
+    rpcs.async(ChannelServiceGrpc.getDeleteChannelMethod(), this::delete);
   }
 
   private Channel move(MoveChannelRequest request) {
@@ -118,11 +120,8 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
     }
   }
 
-  @Override
-  public void rollBackChannel(
-      RollBackChannelRequest request, StreamObserver<RollBackChannelResponse> response) {
-    UnaryResponses.answerBlocking(
-        response, () -> RollBackChannelResponse.newBuilder().setChannel(rollBack(request)).build());
+  private RollBackChannelResponse rollBackChannel(RollBackChannelRequest request) {
+    return RollBackChannelResponse.newBuilder().setChannel(rollBack(request)).build();
   }
 
   private Channel rollBack(RollBackChannelRequest request) {
@@ -184,11 +183,6 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
         .build();
   }
 
-  @Override
-  public void getChannel(GetChannelRequest request, StreamObserver<GetChannelResponse> response) {
-    UnaryResponses.answer(request, response, this::get);
-  }
-
   private CompletableFuture<GetChannelResponse> get(CallScope scope, GetChannelRequest request) {
     String name = FieldChecks.channel("name", request.getName());
     return registry.read(
@@ -207,26 +201,12 @@ public final class ChannelService implements ChannelServiceGrpc.AsyncService {
                 .build());
   }
 
-  @Override
-  public void listChannels(
-      ListChannelsRequest request, StreamObserver<ListChannelsResponse> response) {
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            registry.read(
-                scope,
-                registry.deadline(),
-                view ->
-                    ListChannelsResponse.newBuilder()
-                        .addAllChannels(view.channels().all())
-                        .build()));
-  }
-
-  @Override
-  public void deleteChannel(
-      DeleteChannelRequest request, StreamObserver<DeleteChannelResponse> response) {
-    UnaryResponses.answer(request, response, this::delete);
+  private CompletableFuture<ListChannelsResponse> listChannels(
+      CallScope scope, ListChannelsRequest request) {
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view -> ListChannelsResponse.newBuilder().addAllChannels(view.channels().all()).build());
   }
 
   private CompletableFuture<DeleteChannelResponse> delete(

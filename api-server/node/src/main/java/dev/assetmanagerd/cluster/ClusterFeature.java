@@ -64,19 +64,20 @@ public final class ClusterFeature {
             io,
             System::nanoTime);
     var logCalls = new LogLevelCalls(self, logLevels);
-    node.servePlain(
-        new ClusterGrpcService(
-                clusterId,
-                raft::peers,
-                statuses,
-                transfer,
-                upgrade,
-                members,
-                check,
-                trail,
-                logCalls)
-            .bindService());
-    node.servePlain(new NodeGrpcService(local, cachedBlobs, check).bindService());
+    node.plainRpcs()
+        .add(
+            new ClusterGrpcService(
+                    clusterId,
+                    raft::peers,
+                    statuses,
+                    transfer,
+                    upgrade,
+                    members,
+                    check,
+                    trail,
+                    logCalls)
+                .bindService());
+    node.plainRpcs().add(new NodeGrpcService(local, cachedBlobs, check).bindService());
 
     NewClusterFormatUpgrade.start(node, raft, upgrade);
     ClusterName cluster = new ClusterName(clusterId, raft.lineage());

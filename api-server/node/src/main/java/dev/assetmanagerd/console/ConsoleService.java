@@ -2,27 +2,25 @@ package dev.assetmanagerd.console;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewRequest;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
-import dev.assetmanagerd.console.v1.GetUsageRequest;
-import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.console.v1.SearchAssetsResponse;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.search.ConsoleQueries;
 import dev.assetmanagerd.registry.table.vm.VmRows;
-import io.grpc.stub.StreamObserver;
 import java.util.Locale;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
 
 /** Answers the calls that only the console makes. */
-public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, AutoCloseable {
+public final class ConsoleService implements AutoCloseable {
   private final GetOverviewResponse settings;
   private final RegistryAccess registry;
   private final RecentMetricSamples lastHour;
@@ -45,29 +43,34 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
     this.lastHour = lastHour;
   }
 
-  @Override
-  public void getOverview(
-      GetOverviewRequest request, StreamObserver<GetOverviewResponse> response) {
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(ConsoleServiceGrpc.getGetOverviewMethod(), this::getOverview);
+    rpcs.blocking(ConsoleServiceGrpc.getSearchAssetsMethod(), threads, "text", this::searchAssets);
+    rpcs.blocking(
+        ConsoleServiceGrpc.getGetUsageMethod(),
+        threads,
+        "usage",
+        request -> read(ConsoleQueries::usage));
+  }
+
+  private GetOverviewResponse getOverview(GetOverviewRequest request) {
     Caller caller = Caller.current();
-    UnaryResponses.answerBlocking(
-        response,
-        () ->
-            (request.getCountVms() && !RegistryAccess.isConfined()
-                    ? registry.readLocal(this::withCounts)
-                    : settings)
-                .toBuilder()
-                    .setCaller(caller.name())
-                    .addAllRoles(
-                        caller.roles().stream()
-                            .sorted()
-                            .map(role -> role.name().toLowerCase(Locale.ROOT))
-                            .toList())
-                    .addAllSamples(lastHour.samples())
-                    .setUndeleteSeconds(
-                        registry.readLocal(view -> view.has(FormatFeature.UNDELETE))
-                            ? settings.getUndeleteSeconds()
-                            : 0)
-                    .build());
+    return (request.getCountVms() && !RegistryAccess.isConfined()
+            ? registry.readLocal(this::withCounts)
+            : settings)
+        .toBuilder()
+            .setCaller(caller.name())
+            .addAllRoles(
+                caller.roles().stream()
+                    .sorted()
+                    .map(role -> role.name().toLowerCase(Locale.ROOT))
+                    .toList())
+            .addAllSamples(lastHour.samples())
+            .setUndeleteSeconds(
+                registry.readLocal(view -> view.has(FormatFeature.UNDELETE))
+                    ? settings.getUndeleteSeconds()
+                    : 0)
+            .build();
   }
 
   private GetOverviewResponse withCounts(RegistryView view) {
@@ -75,28 +78,15 @@ public final class ConsoleService implements ConsoleServiceGrpc.AsyncService, Au
     return settings.toBuilder().setVms(vms.count()).setSaves(vms.countSaves()).build();
   }
 
-  @Override
-  public void searchAssets(
-      SearchAssetsRequest request, StreamObserver<SearchAssetsResponse> response) {
-    UnaryResponses.answerOn(
-        threads,
-        "text",
-        response,
-        () -> {
-          SearchAssetsRequest checked =
-              request.toBuilder()
-                  .setText(FieldChecks.text("text", request.getText(), FieldChecks.MAX_NAME_CHARS))
-                  .setType(FieldChecks.anyType("type", request.getTypeValue()))
-                  .putAllLabelSelector(
-                      FieldChecks.labels("label_selector", request.getLabelSelectorMap()))
-                  .build();
-          return read(survey -> survey.search(checked));
-        });
-  }
-
-  @Override
-  public void getUsage(GetUsageRequest request, StreamObserver<GetUsageResponse> response) {
-    UnaryResponses.answerOn(threads, "usage", response, () -> read(ConsoleQueries::usage));
+  private SearchAssetsResponse searchAssets(SearchAssetsRequest request) {
+    SearchAssetsRequest checked =
+        request.toBuilder()
+            .setText(FieldChecks.text("text", request.getText(), FieldChecks.MAX_NAME_CHARS))
+            .setType(FieldChecks.anyType("type", request.getTypeValue()))
+            .putAllLabelSelector(
+                FieldChecks.labels("label_selector", request.getLabelSelectorMap()))
+            .build();
+    return read(survey -> survey.search(checked));
   }
 
   private <T> T read(Function<ConsoleQueries, T> question) {

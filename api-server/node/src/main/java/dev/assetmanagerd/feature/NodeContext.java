@@ -6,17 +6,14 @@ import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.leader.JobRunner;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.telemetry.Meters;
-import io.grpc.ServerServiceDefinition;
 import java.time.Clock;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
@@ -30,8 +27,9 @@ import java.util.function.Consumer;
  * @param io runs work that may block; never rejects a task while the node runs
  * @param scheduler runs periodic work, and tells the time
  * @param closing receives what the node closes when it stops, in reverse order
- * @param services served with a {@link CallScope}
- * @param plainServices served without one
+ * @param rpcs their calls have a {@link CallScope}
+ * @param plainRpcs their calls have none, and ignore the headers of the asset API, even malformed
+ *     ones
  */
 public record NodeContext(
     String nodeId,
@@ -42,8 +40,8 @@ public record NodeContext(
     Scheduler scheduler,
     FailPoints failPoints,
     Consumer<AutoCloseable> closing,
-    List<ServerServiceDefinition> services,
-    List<ServerServiceDefinition> plainServices) {
+    RpcTable rpcs,
+    RpcTable plainRpcs) {
 
   /** A context without any services yet. */
   public NodeContext(
@@ -64,18 +62,8 @@ public record NodeContext(
         scheduler,
         failPoints,
         closing,
-        new ArrayList<>(),
-        new ArrayList<>());
-  }
-
-  /** Serves a service whose calls have a {@link CallScope}, as {@link UnaryResponses} needs. */
-  public void serve(ServerServiceDefinition service) {
-    services.add(service);
-  }
-
-  /** Serves a service that ignores the headers of the asset API, even malformed ones. */
-  public void servePlain(ServerServiceDefinition service) {
-    plainServices.add(service);
+        new RpcTable(),
+        new RpcTable());
   }
 
   /** Wall time. */

@@ -10,8 +10,6 @@ import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.DescribeAssetsResponse;
 import dev.assetmanagerd.agent.v1.FindPeersRequest;
 import dev.assetmanagerd.agent.v1.FindPeersResponse;
-import dev.assetmanagerd.agent.v1.HealBlobRequest;
-import dev.assetmanagerd.agent.v1.HealBlobResponse;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.PingRequest;
 import dev.assetmanagerd.agent.v1.PingResponse;
@@ -28,7 +26,7 @@ import dev.assetmanagerd.asset.RegistrySparseDigests;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CallingHost;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -55,7 +53,6 @@ import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.transfer.PackTransferPresigner;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -65,11 +62,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 
 /** Answers the calls that agents make for their own work. */
-public final class AgentService implements AgentServiceGrpc.AsyncService {
+public final class AgentService {
   /** Keeps a response below the size that agents accept, even with many signatures. */
   private static final int DESCRIBED_MAX = 100;
 
@@ -123,44 +121,45 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     this.threads = few;
   }
 
-  @Override
-  public void ping(PingRequest request, StreamObserver<PingResponse> response) {
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, any) ->
-            raft.awaitLinearizable(registry.deadline())
-                .thenApply(fresh -> PingResponse.getDefaultInstance()));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.async(AgentServiceGrpc.getPingMethod(), this::ping);
+    rpcs.async(AgentServiceGrpc.getReportMethod(), this::report);
+    rpcs.blocking(AgentServiceGrpc.getResolveAssetsMethod(), threads, "asset_ids", this::resolve);
+    rpcs.async(AgentServiceGrpc.getDescribeAssetsMethod(), this::describeAssets);
+    rpcs.blocking(AgentServiceGrpc.getSignDownloadMethod(), this::signDownload);
+    rpcs.blocking(AgentServiceGrpc.getSuspectBlobMethod(), this::suspectBlob);
+    rpcs.receiving(AgentServiceGrpc.getHealBlobMethod(), heals::start);
+    rpcs.blocking(AgentServiceGrpc.getFindPeersMethod(), this::findPeers);
   }
 
-  @Override
-  public void report(ReportRequest request, StreamObserver<ReportResponse> response) {
+  private CompletableFuture<PingResponse> ping(CallScope scope, PingRequest request) {
+    return raft.awaitLinearizable(registry.deadline())
+        .thenApply(fresh -> PingResponse.getDefaultInstance());
+  }
+
+  private CompletableFuture<ReportResponse> report(CallScope scope, ReportRequest request) {
     String host = CallingHost.current().name();
     boolean mayOwnVms =
         !Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR));
-    UnaryResponses.answer(
-        mayOwnVms ? request : request.toBuilder().clearClaims().build(),
-        response,
-        (scope, report) -> {
-          ReportResponse news = standing.of(report);
-          Agent agent =
-              checked(scope, report.getAgent()).toBuilder()
-                  .setErasedThrough(standing.erasedThrough(report))
-                  .build();
-          return directory
-              .report(
-                  agent,
-                  news.hasRevocations() || news.getErasuresCount() > 0
-                      ? report.toBuilder().setWaitMillis(0).build()
-                      : report)
-              .thenApplyAsync(
-                  orders ->
-                      response(orders, host, agent.getId()).toBuilder()
-                          .mergeFrom(standing.of(report))
-                          .addAllDoubtedVms(standing.doubtedVms(report))
-                          .build(),
-                  answering);
-        });
+    ReportRequest report = mayOwnVms ? request : request.toBuilder().clearClaims().build();
+    ReportResponse news = standing.of(report);
+    Agent agent =
+        checked(scope, report.getAgent()).toBuilder()
+            .setErasedThrough(standing.erasedThrough(report))
+            .build();
+    return directory
+        .report(
+            agent,
+            news.hasRevocations() || news.getErasuresCount() > 0
+                ? report.toBuilder().setWaitMillis(0).build()
+                : report)
+        .thenApplyAsync(
+            orders ->
+                response(orders, host, agent.getId()).toBuilder()
+                    .mergeFrom(standing.of(report))
+                    .addAllDoubtedVms(standing.doubtedVms(report))
+                    .build(),
+            answering);
   }
 
   private Agent checked(CallScope scope, Agent agent) {
@@ -224,12 +223,6 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
       }
     }
     return response.build();
-  }
-
-  @Override
-  public void resolveAssets(
-      ResolveAssetsRequest request, StreamObserver<ResolveAssetsResponse> response) {
-    UnaryResponses.answerOn(threads, "asset_ids", response, () -> resolve(request));
   }
 
   private ResolveAssetsResponse resolve(ResolveAssetsRequest request) throws IOException {
@@ -299,25 +292,17 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     }
   }
 
-  @Override
-  public void describeAssets(
-      DescribeAssetsRequest request, StreamObserver<DescribeAssetsResponse> response) {
+  private CompletableFuture<DescribeAssetsResponse> describeAssets(
+      CallScope scope, DescribeAssetsRequest request) {
     List<AssetResolver.Found> found = new ArrayList<>();
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            registry
-                .readLinearizable(registry.deadline(), view -> describe(view, asked, found))
-                .thenApplyAsync(
-                    described -> {
-                      found.forEach(one -> described.addAssets(known(one)));
-                      return described
-                          .setLineage(lineage())
-                          .setSignsRequests(direct.isOffered())
-                          .build();
-                    },
-                    answering));
+    return registry
+        .readLinearizable(registry.deadline(), view -> describe(view, request, found))
+        .thenApplyAsync(
+            described -> {
+              found.forEach(one -> described.addAssets(known(one)));
+              return described.setLineage(lineage()).setSignsRequests(direct.isOffered()).build();
+            },
+            answering);
   }
 
   private KnownAsset known(AssetResolver.Found found) {
@@ -365,51 +350,31 @@ public final class AgentService implements AgentServiceGrpc.AsyncService {
     return response.addAllChannels(request.getWithChannels() ? view.channels().all() : List.of());
   }
 
-  @Override
-  public void signDownload(SignDownloadRequest request, StreamObserver<SignedRequest> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          SignedRequest signed =
-              direct.signGet(
-                  AgentBlobSender.asset(registry, request.getAssetId(), request.getChecksum()));
-          secretReads.add(
-              AgentServiceGrpc.getSignDownloadMethod().getFullMethodName(),
-              request.getAssetId(),
-              request.getChecksum());
-          return signed;
-        });
+  private SignedRequest signDownload(SignDownloadRequest request) throws IOException {
+    SignedRequest signed =
+        direct.signGet(
+            AgentBlobSender.asset(registry, request.getAssetId(), request.getChecksum()));
+    secretReads.add(
+        AgentServiceGrpc.getSignDownloadMethod().getFullMethodName(),
+        request.getAssetId(),
+        request.getChecksum());
+    return signed;
   }
 
-  @Override
-  public void suspectBlob(
-      SuspectBlobRequest request, StreamObserver<SuspectBlobResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          String id = FieldChecks.id("asset_id", request.getAssetId());
-          registry
-              .readLinearizableAndWait(registry.deadline(), view -> view.asset(id))
-              .ifPresent(suspects::add);
-          return SuspectBlobResponse.getDefaultInstance();
-        });
+  private SuspectBlobResponse suspectBlob(SuspectBlobRequest request) {
+    String id = FieldChecks.id("asset_id", request.getAssetId());
+    registry
+        .readLinearizableAndWait(registry.deadline(), view -> view.asset(id))
+        .ifPresent(suspects::add);
+    return SuspectBlobResponse.getDefaultInstance();
   }
 
-  @Override
-  public StreamObserver<HealBlobRequest> healBlob(StreamObserver<HealBlobResponse> response) {
-    return heals.start(response);
-  }
-
-  @Override
-  public void findPeers(FindPeersRequest request, StreamObserver<FindPeersResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () ->
-            FindPeersResponse.newBuilder()
-                .addAllAddresses(
-                    directory.peers(
-                        FieldChecks.id("host_id", request.getHostId()),
-                        FieldChecks.optionalChecksum("checksum", request.getChecksum())))
-                .build());
+  private FindPeersResponse findPeers(FindPeersRequest request) {
+    return FindPeersResponse.newBuilder()
+        .addAllAddresses(
+            directory.peers(
+                FieldChecks.id("host_id", request.getHostId()),
+                FieldChecks.optionalChecksum("checksum", request.getChecksum())))
+        .build();
   }
 }

@@ -13,8 +13,6 @@ import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.SetWithManifest;
-import dev.assetmanagerd.node.v1.HostServiceGrpc;
-import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.settings.HostSelector;
@@ -89,8 +87,7 @@ public record PrefetchFeature(
     thread.every("agent-sightings", SAVE_INTERVAL, sightings::saveIfChanged);
     var service =
         new PrefetchService(node.registry(), fleet, prefetcher, agents, access, clients, disk);
-    node.serve(PrefetchServiceGrpc.bindService(service));
-    node.servePlain(HostServiceGrpc.bindService(service));
+    service.bindTo(node.rpcs(), node.plainRpcs());
     return new PrefetchFeature(prefetcher, fleet, agents);
   }
 

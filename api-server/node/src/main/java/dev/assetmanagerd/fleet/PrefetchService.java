@@ -6,16 +6,13 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
-import dev.assetmanagerd.node.v1.GetHoldingRequest;
 import dev.assetmanagerd.node.v1.HostServiceGrpc;
-import dev.assetmanagerd.node.v1.ListAgentsRequest;
-import dev.assetmanagerd.node.v1.ListAgentsResponse;
 import dev.assetmanagerd.prefetch.v1.Agent;
 import dev.assetmanagerd.prefetch.v1.Host;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
@@ -29,7 +26,7 @@ import dev.assetmanagerd.registry.model.AssetStatusMessages;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.settings.HostSelector;
 import io.grpc.Deadline;
-import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
@@ -39,8 +36,7 @@ import java.util.stream.Collectors;
 /**
  * Answers clients' calls about the hosts of an asset, and the calls that other nodes make for them.
  */
-public final class PrefetchService
-    implements PrefetchServiceGrpc.AsyncService, HostServiceGrpc.AsyncService {
+public final class PrefetchService {
   private static final int MAX_PENDING = 1000;
 
   private final RegistryAccess registry;
@@ -72,10 +68,19 @@ public final class PrefetchService
     this.access = access;
   }
 
-  @Override
-  public void prefetchAsset(
-      PrefetchAssetRequest request, StreamObserver<PrefetchAssetResponse> response) {
-    UnaryResponses.answerOn(clients, "asset_id", response, () -> prefetch(request));
+  public void bindTo(RpcTable rpcs, RpcTable plainRpcs) {
+    rpcs.blocking(
+        PrefetchServiceGrpc.getPrefetchAssetMethod(), clients, "asset_id", this::prefetch);
+    rpcs.blocking(PrefetchServiceGrpc.getLocateAssetMethod(), clients, "asset_id", this::locate);
+    rpcs.blocking(PrefetchServiceGrpc.getListHostsMethod(), clients, "hosts", this::listHosts);
+    plainRpcs.blocking(HostServiceGrpc.getListAgentsMethod(), agents::list);
+    plainRpcs.blocking(
+        HostServiceGrpc.getGetHoldingMethod(),
+        disk,
+        "asset",
+        request -> self.holding(checked(request.getAsset())));
+    plainRpcs.blocking(
+        HostServiceGrpc.getBeginPrefetchMethod(), disk, "asset", this::beginPrefetch);
   }
 
   private PrefetchAssetResponse prefetch(PrefetchAssetRequest request) {
@@ -94,12 +99,6 @@ public final class PrefetchService
     return PrefetchAssetResponse.newBuilder().setAsset(asset).addAllHosts(hosts).build();
   }
 
-  @Override
-  public void locateAsset(
-      LocateAssetRequest request, StreamObserver<LocateAssetResponse> response) {
-    UnaryResponses.answerOn(clients, "asset_id", response, () -> locate(request));
-  }
-
   private LocateAssetResponse locate(LocateAssetRequest request) {
     HostSelector selector = fleet.selector("hosts", request.getHosts());
     Asset asset = asset(request.getAssetId());
@@ -109,36 +108,24 @@ public final class PrefetchService
         .build();
   }
 
-  @Override
-  public void listHosts(ListHostsRequest request, StreamObserver<ListHostsResponse> response) {
-    UnaryResponses.answerOn(
-        clients,
-        "hosts",
-        response,
-        () -> {
-          HostSelector selector = fleet.selector("hosts", request.getHosts());
-          ListHostsResponse.Builder hosts = fleet.listAgents(selector).toBuilder();
-          Set<String> listed =
-              hosts.getAgentsList().stream().map(Agent::getId).collect(Collectors.toSet());
-          Predicate<String> chosen = host -> request.getHosts().isEmpty() || listed.contains(host);
-          return registry.readLocal(
-              view -> {
-                VmRows vms = view.snapshots().vms();
-                return hosts
-                    .putAllOwnedVms(Maps.filterKeys(vms.owners(), chosen::test))
-                    .addAllPending(
-                        vms.pendingOnHosts().stream()
-                            .filter(vm -> chosen.test(vm.getHost()))
-                            .limit(MAX_PENDING)
-                            .toList())
-                    .build();
-              });
+  private ListHostsResponse listHosts(ListHostsRequest request) {
+    HostSelector selector = fleet.selector("hosts", request.getHosts());
+    ListHostsResponse.Builder hosts = fleet.listAgents(selector).toBuilder();
+    Set<String> listed =
+        hosts.getAgentsList().stream().map(Agent::getId).collect(Collectors.toSet());
+    Predicate<String> chosen = host -> request.getHosts().isEmpty() || listed.contains(host);
+    return registry.readLocal(
+        view -> {
+          VmRows vms = view.snapshots().vms();
+          return hosts
+              .putAllOwnedVms(Maps.filterKeys(vms.owners(), chosen::test))
+              .addAllPending(
+                  vms.pendingOnHosts().stream()
+                      .filter(vm -> chosen.test(vm.getHost()))
+                      .limit(MAX_PENDING)
+                      .toList())
+              .build();
         });
-  }
-
-  @Override
-  public void listAgents(ListAgentsRequest request, StreamObserver<ListAgentsResponse> response) {
-    UnaryResponses.answerBlocking(response, () -> agents.list(request));
   }
 
   private Asset asset(String given) {
@@ -150,23 +137,9 @@ public final class PrefetchService
         deadline);
   }
 
-  @Override
-  public void getHolding(GetHoldingRequest request, StreamObserver<Host> response) {
-    UnaryResponses.answerOn(
-        disk, "asset", response, () -> self.holding(checked(request.getAsset())));
-  }
-
-  @Override
-  public void beginPrefetch(BeginPrefetchRequest request, StreamObserver<Host> response) {
-    UnaryResponses.answerOn(
-        disk,
-        "asset",
-        response,
-        () ->
-            self.begin(
-                checked(request.getAsset()),
-                request.getUpstreamIdsList(),
-                request.getQueuedIdsList()));
+  private Host beginPrefetch(BeginPrefetchRequest request) throws IOException {
+    return self.begin(
+        checked(request.getAsset()), request.getUpstreamIdsList(), request.getQueuedIdsList());
   }
 
   private static Asset checked(Asset asset) {

@@ -1,13 +1,12 @@
 package dev.assetmanagerd.garbage;
 
 import com.google.common.util.concurrent.RateLimiter;
-import dev.assetmanagerd.api.v1.GarbageCollectRequest;
-import dev.assetmanagerd.api.v1.GarbageCollectResponse;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.StoredBlobHasher;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
@@ -34,10 +33,9 @@ public final class GarbageFeature {
   private static final Duration PART_SWEEP_INTERVAL = Duration.ofHours(1);
 
   private final JobRunner reaper;
-  private final GarbageCollection collection;
 
   /**
-   * Starts the jobs, and serves all calls except {@link #collect}.
+   * Starts the jobs, and binds the calls.
    *
    * @param backend the backend that assets in the configured store are recorded with
    */
@@ -72,7 +70,7 @@ public final class GarbageFeature {
             threads,
             REAPER_INTERVAL,
             node.scheduler()::nanoTime));
-    this.collection =
+    var collection =
         new GarbageCollection(
             node,
             options,
@@ -99,17 +97,20 @@ public final class GarbageFeature {
             new BlockIndexSweep(registry, blobs),
             expired,
             recoveryRecords);
-    node.serve(
+    RpcTable rpcs = node.rpcs();
+    rpcs.add(
         RecoveryServiceGrpc.bindService(
             new RecoveryService(
                 new VmRecovery(registry, recoveryRecords, hostClaims),
                 new LostBlobCheck(node, backend, blobs, missing, recoveryRecords, threads)::run)));
-    node.serve(
-        GarbageServiceGrpc.bindService(
-            new GarbageService(
-                new GarbageExplanation(registry, backend, options, node.clock()),
-                sweep,
-                new DeletedAssets(registry, backend, blobs, content))));
+    var explanation = new GarbageExplanation(registry, backend, options, node.clock());
+    var deleted = new DeletedAssets(registry, backend, blobs, content);
+    rpcs.blocking(AssetManagerServiceGrpc.getGarbageCollectMethod(), collection::run);
+    rpcs.async(GarbageServiceGrpc.getExplainAssetMethod(), explanation::explain);
+    rpcs.blocking(GarbageServiceGrpc.getSweepOrphansMethod(), sweep::run);
+    rpcs.async(GarbageServiceGrpc.getListDeletedAssetsMethod(), deleted::list);
+    rpcs.blocking(GarbageServiceGrpc.getUndeleteAssetMethod(), deleted::undelete);
+    rpcs.blocking(GarbageServiceGrpc.getPurgeDeletedAssetsMethod(), deleted::purge);
     if (options.enabled()) {
       // The registry of a cluster that has yet to recover is out of date.
       UnaryOperator<LeaderJob> asOwner =
@@ -140,11 +141,6 @@ public final class GarbageFeature {
         !options.enabled()
             || !recoveryRecords.reconciler().isCurrent()
             || recoveryRecords.ownership().keepsOrphans();
-  }
-
-  /** Collects on request. Blocks until it is done or the deadline has passed. */
-  public GarbageCollectResponse collect(GarbageCollectRequest request) {
-    return collection.run(CallScope.current(), request);
   }
 
   /** Wakes the reaper, because there is something to delete. */

@@ -2,7 +2,7 @@ package dev.assetmanagerd.guard;
 
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -10,48 +10,43 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Revoke;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.command.RevocationHandler;
-import dev.assetmanagerd.revocation.v1.ListRevocationsRequest;
 import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.tls.CertificateFingerprints;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Revokes certificates. */
-public record RevocationService(RegistryAccess registry, RecoveryRecordWriter recoveryRecords)
-    implements RevocationServiceGrpc.AsyncService {
+public record RevocationService(RegistryAccess registry, RecoveryRecordWriter recoveryRecords) {
   private static final Logger log = LoggerFactory.getLogger(RevocationService.class);
 
   private static final int MAX_SUBJECTS = 1000;
   private static final int MAX_SUBJECT_CHARS = 512;
 
-  @Override
-  public void revoke(RevokeRequest request, StreamObserver<Revocations> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          check(request);
-          CallScope scope = CallScope.current();
-          scope.asksFor(request);
-          var unused =
-              registry.proposeAndWait(
-                  scope,
-                  scope.keyed(
-                      Command.newBuilder().setRevoke(Revoke.newBuilder().setRequest(request))),
-                  registry.deadline());
-          try {
-            recoveryRecords.putRevocations();
-          } catch (IOException | StatusRuntimeException e) {
-            // The revocation holds anyway, and the leader tries again.
-            log.warn("the store does not know of the revocation yet: {}", e.getMessage());
-          }
-          return all();
-        });
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(RevocationServiceGrpc.getRevokeMethod(), this::revoke);
+    rpcs.blocking(RevocationServiceGrpc.getListRevocationsMethod(), request -> all());
+  }
+
+  private Revocations revoke(CallScope scope, RevokeRequest request) {
+    check(request);
+    scope.asksFor(request);
+    var unused =
+        registry.proposeAndWait(
+            scope,
+            scope.keyed(Command.newBuilder().setRevoke(Revoke.newBuilder().setRequest(request))),
+            registry.deadline());
+    try {
+      recoveryRecords.putRevocations();
+    } catch (IOException | StatusRuntimeException e) {
+      // The revocation holds anyway, and the leader tries again.
+      log.warn("the store does not know of the revocation yet: {}", e.getMessage());
+    }
+    return all();
   }
 
   private static void check(RevokeRequest request) {
@@ -79,12 +74,6 @@ public record RevocationService(RegistryAccess registry, RecoveryRecordWriter re
             "subjects", subject, "is the caller's own name; another operator must revoke it");
       }
     }
-  }
-
-  @Override
-  public void listRevocations(
-      ListRevocationsRequest request, StreamObserver<Revocations> response) {
-    UnaryResponses.answerBlocking(response, this::all);
   }
 
   private Revocations all() {

@@ -9,7 +9,7 @@ import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
@@ -32,7 +32,6 @@ import dev.assetmanagerd.registry.model.ImportPreview;
 import dev.assetmanagerd.settings.LeaseLimits;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import io.grpc.Deadline;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Clock;
 import java.util.List;
@@ -57,7 +56,7 @@ import java.util.stream.IntStream;
  * <p>The command includes the refused entries. So its outcome is the complete answer, and a
  * repeated call with the same idempotency key gets it again.
  */
-public final class ImportService implements ImportServiceGrpc.AsyncService, AutoCloseable {
+public final class ImportService implements AutoCloseable {
   /** How many entries one call may have. */
   static final int MAX_ENTRIES = 1000;
 
@@ -98,19 +97,13 @@ public final class ImportService implements ImportServiceGrpc.AsyncService, Auto
     this.check = new ImportCheck(registry, readers, scheduler);
   }
 
-  @Override
-  public void importAssets(
-      ImportAssetsRequest request, StreamObserver<ImportAssetsResponse> response) {
-    CallScope scope = CallScope.current();
-    UnaryResponses.answerOn(
-        threads, "assets", response, () -> followUp(request, importAssets(scope, request)));
-  }
-
-  @Override
-  public void importLeases(
-      ImportLeasesRequest request, StreamObserver<ImportLeasesResponse> response) {
-    CallScope scope = CallScope.current();
-    UnaryResponses.answerOn(threads, "leases", response, () -> importLeases(scope, request));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(
+        ImportServiceGrpc.getImportAssetsMethod(),
+        threads,
+        "assets",
+        (scope, request) -> followUp(request, importAssets(scope, request)));
+    rpcs.blocking(ImportServiceGrpc.getImportLeasesMethod(), threads, "leases", this::importLeases);
   }
 
   private ImportAssetsResponse importAssets(CallScope scope, ImportAssetsRequest request)

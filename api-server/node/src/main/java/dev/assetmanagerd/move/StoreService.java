@@ -2,7 +2,7 @@ package dev.assetmanagerd.move;
 
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
@@ -18,10 +18,8 @@ import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.store.v1.AbortMoveRequest;
 import dev.assetmanagerd.store.v1.BeginMoveRequest;
-import dev.assetmanagerd.store.v1.GetStoreRequest;
 import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.store.v1.StoreStatus;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +28,7 @@ import java.util.Optional;
 import java.util.UUID;
 
 /** Begins, shows and aborts the move to another store. Answers on the leader. */
-public final class StoreService implements StoreServiceGrpc.AsyncService {
+public final class StoreService {
   private static final int MAX_DAMAGED = 100;
 
   private final String nodeId;
@@ -62,9 +60,10 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     }
   }
 
-  @Override
-  public void beginMove(BeginMoveRequest request, StreamObserver<StoreStatus> response) {
-    UnaryResponses.answerBlocking(response, () -> begin(request));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(StoreServiceGrpc.getBeginMoveMethod(), this::begin);
+    rpcs.blocking(StoreServiceGrpc.getAbortMoveMethod(), this::abortMove);
+    rpcs.blocking(StoreServiceGrpc.getGetStoreMethod(), request -> status());
   }
 
   private StoreStatus begin(BeginMoveRequest request) throws IOException {
@@ -124,28 +123,18 @@ public final class StoreService implements StoreServiceGrpc.AsyncService {
     }
   }
 
-  @Override
-  public void abortMove(AbortMoveRequest request, StreamObserver<StoreStatus> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          synchronized (stores.ending) {
-            StoreState state = state();
-            if (state.hasRunning()) {
-              // After a restore, the pointer means that the lost cluster has finished this move.
-              if (ownership.refusal().isEmpty()) {
-                RecoveryRecordMover.removePointer(stores.configured.blobs(), state.getMoveId());
-              }
-              propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
-            }
-          }
-          return status();
-        });
-  }
-
-  @Override
-  public void getStore(GetStoreRequest request, StreamObserver<StoreStatus> response) {
-    UnaryResponses.answerBlocking(response, this::status);
+  private StoreStatus abortMove(AbortMoveRequest request) throws IOException {
+    synchronized (stores.ending) {
+      StoreState state = state();
+      if (state.hasRunning()) {
+        // After a restore, the pointer means that the lost cluster has finished this move.
+        if (ownership.refusal().isEmpty()) {
+          RecoveryRecordMover.removePointer(stores.configured.blobs(), state.getMoveId());
+        }
+        propose(MoveStore.newBuilder().setId(state.getMoveId()).setAbort(true));
+      }
+    }
+    return status();
   }
 
   private StoreState state() {

@@ -14,7 +14,7 @@ import dev.assetmanagerd.build.BuildListService;
 import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CanonicalEncoding;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -24,7 +24,6 @@ import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.GetPullRequest;
 import dev.assetmanagerd.image.v1.GetPullResponse;
 import dev.assetmanagerd.image.v1.ImageServiceGrpc;
-import dev.assetmanagerd.image.v1.InspectAssetRequest;
 import dev.assetmanagerd.image.v1.InspectAssetResponse;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
 import dev.assetmanagerd.image.v1.PullAssetResponse;
@@ -34,9 +33,9 @@ import dev.assetmanagerd.oci.Platform;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
-import io.grpc.stub.StreamObserver;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /** Takes requests for pulls, and says what the bytes of assets are. */
 public record ImageService(
@@ -45,63 +44,55 @@ public record ImageService(
     BuildWaiter builds,
     PullRunner pulls,
     AssetContentDetector contents,
-    FleetPrefetcher fleet)
-    implements ImageServiceGrpc.AsyncService {
+    FleetPrefetcher fleet) {
   private static final int MAX_PASSWORD_CHARS = 16 << 10;
 
-  @Override
-  public void pullAsset(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () ->
-            PullAssetResponse.newBuilder()
-                .setPull(BuildListService.shown(request(checked(request), Optional.empty())))
-                .build());
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(ImageServiceGrpc.getPullAssetMethod(), this::pullAsset);
+    rpcs.blocking(ImageServiceGrpc.getStartPullMethod(), this::pullAsset);
+    rpcs.blocking(ImageServiceGrpc.getStartPullWithLoginMethod(), this::startPullWithLogin);
+    rpcs.async(ImageServiceGrpc.getGetPullMethod(), this::getPull);
+    rpcs.blocking(
+        ImageServiceGrpc.getInspectAssetMethod(),
+        request -> inspect(FieldChecks.idOrChannel("id", request.getId())));
   }
 
-  @Override
-  public void startPull(PullAssetRequest request, StreamObserver<PullAssetResponse> response) {
-    pullAsset(request, response);
+  private PullAssetResponse pullAsset(PullAssetRequest request) {
+    return PullAssetResponse.newBuilder()
+        .setPull(BuildListService.shown(request(checked(request), Optional.empty())))
+        .build();
   }
 
-  @Override
-  public void startPullWithLogin(
-      PullWithLoginRequest request, StreamObserver<PullAssetResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          // The log gets a digest of what is asked for, from which a password could be guessed.
-          CallScope.current().asksFor(request.getPull());
-          PullAssetRequest pull = checked(request.getPull());
-          if (!ImageReference.isImage(pull.getSource())) {
-            throw ApiErrors.invalid(
-                "pull.source", "must be an image, because the login is for a registry");
-          }
-          allowed(
-              "source", "https://" + ImageReference.parse("source", pull.getSource()).host() + "/");
-          if (FieldChecks.requiredText(
-                      "username", request.getUsername(), FieldChecks.MAX_NAME_CHARS)
-                  .contains(":")
-              || request.getPassword().isEmpty()
-              || request.getPassword().length() > MAX_PASSWORD_CHARS) {
-            throw ApiErrors.invalid(
-                "login",
-                "needs a username without a colon, and a password of 1 to "
-                    + MAX_PASSWORD_CHARS
-                    + " characters");
-          }
-          ContainerRegistryLogin login =
-              new ContainerRegistryLogin(
-                  ContainerRegistryLogin.basic(request.getUsername(), request.getPassword()),
-                  "",
-                  "",
-                  "check the name, and your login");
-          return PullAssetResponse.newBuilder()
-              .setPull(
-                  BuildListService.shown(
-                      request(pull.toBuilder().setOwnLogin(true).build(), Optional.of(login))))
-              .build();
-        });
+  private PullAssetResponse startPullWithLogin(CallScope scope, PullWithLoginRequest request) {
+    // The log gets a digest of what is asked for, from which a password could be guessed.
+    scope.asksFor(request.getPull());
+    PullAssetRequest pull = checked(request.getPull());
+    if (!ImageReference.isImage(pull.getSource())) {
+      throw ApiErrors.invalid(
+          "pull.source", "must be an image, because the login is for a registry");
+    }
+    allowed("source", "https://" + ImageReference.parse("source", pull.getSource()).host() + "/");
+    if (FieldChecks.requiredText("username", request.getUsername(), FieldChecks.MAX_NAME_CHARS)
+            .contains(":")
+        || request.getPassword().isEmpty()
+        || request.getPassword().length() > MAX_PASSWORD_CHARS) {
+      throw ApiErrors.invalid(
+          "login",
+          "needs a username without a colon, and a password of 1 to "
+              + MAX_PASSWORD_CHARS
+              + " characters");
+    }
+    ContainerRegistryLogin login =
+        new ContainerRegistryLogin(
+            ContainerRegistryLogin.basic(request.getUsername(), request.getPassword()),
+            "",
+            "",
+            "check the name, and your login");
+    return PullAssetResponse.newBuilder()
+        .setPull(
+            BuildListService.shown(
+                request(pull.toBuilder().setOwnLogin(true).build(), Optional.of(login))))
+        .build();
   }
 
   private Build request(PullAssetRequest request, Optional<ContainerRegistryLogin> login) {
@@ -295,35 +286,21 @@ public record ImageService(
     }
   }
 
-  @Override
-  public void getPull(GetPullRequest request, StreamObserver<GetPullResponse> response) {
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            registry.read(
-                scope,
-                registry.deadline(),
-                view ->
-                    view.builds()
-                        .find(asked.getKey())
-                        .map(
-                            build ->
-                                GetPullResponse.newBuilder()
-                                    .setPull(BuildListService.shown(build))
-                                    .build())
-                        .orElseThrow(
-                            () ->
-                                ApiErrors.notFound(
-                                    "key: there is no image pull with the key "
-                                        + ApiErrors.quoted(asked.getKey())))));
-  }
-
-  @Override
-  public void inspectAsset(
-      InspectAssetRequest request, StreamObserver<InspectAssetResponse> response) {
-    UnaryResponses.answerBlocking(
-        response, () -> inspect(FieldChecks.idOrChannel("id", request.getId())));
+  private CompletableFuture<GetPullResponse> getPull(CallScope scope, GetPullRequest request) {
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view ->
+            view.builds()
+                .find(request.getKey())
+                .map(
+                    build ->
+                        GetPullResponse.newBuilder().setPull(BuildListService.shown(build)).build())
+                .orElseThrow(
+                    () ->
+                        ApiErrors.notFound(
+                            "key: there is no image pull with the key "
+                                + ApiErrors.quoted(request.getKey()))));
   }
 
   private InspectAssetResponse inspect(String reference) {

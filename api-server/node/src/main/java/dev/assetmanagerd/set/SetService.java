@@ -7,7 +7,7 @@ import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -22,23 +22,16 @@ import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.DeleteVmRequest;
 import dev.assetmanagerd.set.v1.DeleteVmResponse;
-import dev.assetmanagerd.set.v1.DiscardSnapshotRequest;
-import dev.assetmanagerd.set.v1.DiscardSnapshotResponse;
 import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
-import dev.assetmanagerd.set.v1.ListPendingSnapshotsRequest;
-import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
 import dev.assetmanagerd.set.v1.ListSetsRequest;
 import dev.assetmanagerd.set.v1.ListSetsResponse;
 import dev.assetmanagerd.set.v1.Manifest;
-import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.set.v1.SignSnapshotRequest;
@@ -54,6 +47,7 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
 /**
@@ -61,8 +55,8 @@ import java.util.concurrent.Executor;
  *
  * @param threads wait for the store; may refuse a call
  */
-public record SetService(SetRegistration.Shared node, UploadChunks.Shared chunks, Executor threads)
-    implements SetServiceGrpc.AsyncService {
+public record SetService(
+    SetRegistration.Shared node, UploadChunks.Shared chunks, Executor threads) {
   public static SetService of(
       RegistryAccess registry,
       TransferModule.Intake intake,
@@ -104,46 +98,47 @@ public record SetService(SetRegistration.Shared node, UploadChunks.Shared chunks
     }
   }
 
-  @Override
-  public void createSet(CreateSetRequest request, StreamObserver<CreateSetResponse> response) {
-    UnaryResponses.answerOn(
-        threads,
-        "manifest",
-        response,
-        () -> {
-          try (SetRegistration draft =
-              SetRegistration.begin(node, CallScope.current(), request, false).reserve()) {
-            return draft.publish();
-          }
-        });
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(SetServiceGrpc.getCreateSetMethod(), threads, "manifest", this::createSet);
+    rpcs.receiving(SetServiceGrpc.getUploadSetMethod(), this::uploadSet);
+    rpcs.receiving(SetServiceGrpc.getUploadSnapshotMethod(), this::uploadSnapshot);
+    rpcs.async(SetServiceGrpc.getGetSetMethod(), this::getSet);
+    rpcs.refuse(SetServiceGrpc.getPublishSnapshotMethod(), SetService::notAnAgent);
+    rpcs.refuse(SetServiceGrpc.getAwaitSnapshotMethod(), SetService::notAnAgent);
+    rpcs.refuse(SetServiceGrpc.getListPendingSnapshotsMethod(), SetService::notAnAgent);
+    rpcs.refuse(SetServiceGrpc.getDiscardSnapshotMethod(), SetService::notAnAgent);
+    rpcs.blocking(SetServiceGrpc.getCheckSnapshotMethod(), this::checkSnapshot);
+    rpcs.blocking(SetServiceGrpc.getSignSnapshotMethod(), this::signSnapshot);
+    rpcs.blocking(SetServiceGrpc.getDeleteVmMethod(), this::deleteVm);
+    rpcs.async(SetServiceGrpc.getListSetsMethod(), this::listSets);
   }
 
-  @Override
-  public StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
+  private CreateSetResponse createSet(CallScope scope, CreateSetRequest request)
+      throws IOException {
+    try (SetRegistration draft = SetRegistration.begin(node, scope, request, false).reserve()) {
+      return draft.publish();
+    }
+  }
+
+  private StreamObserver<UploadSetRequest> uploadSet(StreamObserver<CreateSetResponse> response) {
     return node.uploads()
         .start(
             response,
             () -> new SetUploadCall(node, new UploadChunks(chunks, CallScope.current()), false));
   }
 
-  @Override
-  public StreamObserver<UploadSetRequest> uploadSnapshot(
+  private StreamObserver<UploadSetRequest> uploadSnapshot(
       StreamObserver<CreateSetResponse> response) {
     return node.uploads()
         .start(response, () -> new SetUploadCall(node, UploadChunks.ofSave(chunks), true));
   }
 
-  @Override
-  public void getSet(GetSetRequest request, StreamObserver<GetSetResponse> response) {
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            node.registry()
-                .read(
-                    scope,
-                    node.registry().deadline(),
-                    view -> describe(view, "id", FieldChecks.idChannelOrVm("id", asked.getId()))));
+  private CompletableFuture<GetSetResponse> getSet(CallScope scope, GetSetRequest request) {
+    return node.registry()
+        .read(
+            scope,
+            node.registry().deadline(),
+            view -> describe(view, "id", FieldChecks.idChannelOrVm("id", request.getId())));
   }
 
   public static GetSetResponse describe(RegistryView view, String field, String reference) {
@@ -171,67 +166,28 @@ public record SetService(SetRegistration.Shared node, UploadChunks.Shared chunks
         .build();
   }
 
-  @Override
-  public void publishSnapshot(
-      PublishSnapshotRequest request, StreamObserver<PublishSnapshotResponse> response) {
-    response.onError(notAnAgent());
+  private CheckSnapshotResponse checkSnapshot(CallScope scope, CreateSetRequest request) {
+    if (request.hasVm() && node.recoveryRecords().ownership().refusal().isPresent()) {
+      return CheckSnapshotResponse
+          .getDefaultInstance(); // the pause waits on its host, as in an outage
+    }
+    Manifest manifest =
+        node.registry()
+            .readLinearizableAndWait(
+                node.registry().deadline(),
+                view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
+    try (SetRegistration draft =
+        SetRegistration.begin(
+            node, scope, request.toBuilder().setManifest(manifest).build(), true)) {
+      return draft.check();
+    }
   }
 
-  @Override
-  public void awaitSnapshot(
-      AwaitSnapshotRequest request, StreamObserver<CreateSetResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  @Override
-  public void listPendingSnapshots(
-      ListPendingSnapshotsRequest request, StreamObserver<ListPendingSnapshotsResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  @Override
-  public void discardSnapshot(
-      DiscardSnapshotRequest request, StreamObserver<DiscardSnapshotResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  @Override
-  public void checkSnapshot(
-      CreateSetRequest request, StreamObserver<CheckSnapshotResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          if (request.hasVm() && node.recoveryRecords().ownership().refusal().isPresent()) {
-            return CheckSnapshotResponse
-                .getDefaultInstance(); // the pause waits on its host, as in an outage
-          }
-          Manifest manifest =
-              node.registry()
-                  .readLinearizableAndWait(
-                      node.registry().deadline(),
-                      view -> Manifests.map(request.getManifest(), file -> newIfLost(view, file)));
-          try (SetRegistration draft =
-              SetRegistration.begin(
-                  node,
-                  CallScope.current(),
-                  request.toBuilder().setManifest(manifest).build(),
-                  true)) {
-            return draft.check();
-          }
-        });
-  }
-
-  @Override
-  public void signSnapshot(
-      SignSnapshotRequest request, StreamObserver<SignSnapshotResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          try (SetRegistration draft =
-              SetRegistration.begin(node, CallScope.current(), request.getSet(), true)) {
-            return draft.sign(request.getChecksumsList(), request.getResuming());
-          }
-        });
+  private SignSnapshotResponse signSnapshot(CallScope scope, SignSnapshotRequest request)
+      throws IOException {
+    try (SetRegistration draft = SetRegistration.begin(node, scope, request.getSet(), true)) {
+      return draft.sign(request.getChecksumsList(), request.getResuming());
+    }
   }
 
   /** An agent uploads the inherited files that the cluster has lost. */
@@ -241,36 +197,25 @@ public record SetService(SetRegistration.Shared node, UploadChunks.Shared chunks
         : file.toBuilder().clearAssetId().clearPack().setSizeBytes(0).build();
   }
 
-  @Override
-  public void deleteVm(DeleteVmRequest request, StreamObserver<DeleteVmResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () -> {
-          CallScope scope = CallScope.current();
-          scope.asksFor(request);
-          ExpireVm.Builder expire =
-              ExpireVm.newBuilder().setName(FieldChecks.id("name", request.getName()));
-          Outcome outcome =
-              node.registry()
-                  .proposeAndWait(
-                      scope,
-                      scope.keyed(Command.newBuilder().setExpireVm(expire)),
-                      node.registry().deadline());
-          node.recoveryRecords().await(request.getName());
-          return DeleteVmResponse.newBuilder()
-              .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
-              .build();
-        });
+  private DeleteVmResponse deleteVm(CallScope scope, DeleteVmRequest request) {
+    scope.asksFor(request);
+    ExpireVm.Builder expire =
+        ExpireVm.newBuilder().setName(FieldChecks.id("name", request.getName()));
+    Outcome outcome =
+        node.registry()
+            .proposeAndWait(
+                scope,
+                scope.keyed(Command.newBuilder().setExpireVm(expire)),
+                node.registry().deadline());
+    node.recoveryRecords().await(request.getName());
+    return DeleteVmResponse.newBuilder()
+        .addAllSnapshotIds(outcome.getVmExpired().getAssetIdsList())
+        .build();
   }
 
-  @Override
-  public void listSets(ListSetsRequest request, StreamObserver<ListSetsResponse> response) {
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            node.registry()
-                .read(scope, node.registry().deadline(), view -> SetListing.list(view, asked)));
+  private CompletableFuture<ListSetsResponse> listSets(CallScope scope, ListSetsRequest request) {
+    return node.registry()
+        .read(scope, node.registry().deadline(), view -> SetListing.list(view, request));
   }
 
   private static RuntimeException notAnAgent() {

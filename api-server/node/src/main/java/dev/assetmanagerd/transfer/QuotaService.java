@@ -1,7 +1,7 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -11,17 +11,15 @@ import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
 import dev.assetmanagerd.quota.v1.DeleteQuotaResponse;
 import dev.assetmanagerd.quota.v1.Label;
-import dev.assetmanagerd.quota.v1.ListQuotasRequest;
 import dev.assetmanagerd.quota.v1.ListQuotasResponse;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.quota.v1.SetQuotaResponse;
 import dev.assetmanagerd.quota.v1.Subject;
-import io.grpc.stub.StreamObserver;
 import java.util.concurrent.CompletableFuture;
 
 /** Sets, deletes and lists quotas. */
-final class QuotaService implements QuotaServiceGrpc.AsyncService {
+final class QuotaService {
   /** The maximum length of a SPIFFE ID. */
   private static final int MAX_CALLER_CHARS = 2048;
 
@@ -31,9 +29,10 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
     this.registry = registry;
   }
 
-  @Override
-  public void setQuota(SetQuotaRequest request, StreamObserver<SetQuotaResponse> response) {
-    UnaryResponses.answer(request, response, this::set);
+  void bindTo(RpcTable rpcs) {
+    rpcs.async(QuotaServiceGrpc.getSetQuotaMethod(), this::set);
+    rpcs.async(QuotaServiceGrpc.getDeleteQuotaMethod(), this::delete);
+    rpcs.async(QuotaServiceGrpc.getListQuotasMethod(), (scope, asked) -> list(scope));
   }
 
   private CompletableFuture<SetQuotaResponse> set(CallScope scope, SetQuotaRequest request) {
@@ -51,12 +50,6 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
                 SetQuotaResponse.newBuilder().setQuota(outcome.getQuotaSet().getQuota()).build());
   }
 
-  @Override
-  public void deleteQuota(
-      DeleteQuotaRequest request, StreamObserver<DeleteQuotaResponse> response) {
-    UnaryResponses.answer(request, response, this::delete);
-  }
-
   private CompletableFuture<DeleteQuotaResponse> delete(
       CallScope scope, DeleteQuotaRequest request) {
     Command.Builder command =
@@ -65,11 +58,6 @@ final class QuotaService implements QuotaServiceGrpc.AsyncService {
     return registry
         .propose(scope, scope.keyed(command), registry.deadline())
         .thenApply(outcome -> DeleteQuotaResponse.getDefaultInstance());
-  }
-
-  @Override
-  public void listQuotas(ListQuotasRequest request, StreamObserver<ListQuotasResponse> response) {
-    UnaryResponses.answer(request, response, (scope, asked) -> list(scope));
   }
 
   private CompletableFuture<ListQuotasResponse> list(CallScope scope) {

@@ -1,9 +1,8 @@
 package dev.assetmanagerd.transfer;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
-import dev.assetmanagerd.api.v1.UploadAssetRequest;
-import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.AssetBlockIndexes;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.JobThread;
@@ -11,23 +10,26 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.RpcTable;
+import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.lease.InternalReadLeases;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.index.TransferByteCounts;
 import dev.assetmanagerd.storage.stream.ParallelRequests;
 import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
-import io.grpc.ServerServiceDefinition;
+import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
+import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
+import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.InputStream;
 import java.security.SecureRandom;
 import java.time.Clock;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
@@ -50,19 +52,15 @@ public final class TransferModule implements AutoCloseable {
   private final UploadSpools spools;
   private final ResumableUploadStreams writes;
   private final Downloads downloads;
-  private final List<ServerServiceDefinition> services;
 
   /**
-   * @param nodeId of this node
    * @param settings for uploads
    * @param blobs the configured store
    * @param files provides the bytes for downloads
    * @param jobs never blocked; the caller stops it
-   * @param clock wall time
    */
   public TransferModule(
-      String nodeId,
-      RegistryAccess registry,
+      NodeContext node,
       AssetSettings assets,
       TransferSettings settings,
       BlobStore blobs,
@@ -70,9 +68,11 @@ public final class TransferModule implements AutoCloseable {
       AssetBlockIndexes indexes,
       SignatureCheck signatures,
       CancellableBlobReads reads,
-      JobThread jobs,
-      Clock clock,
-      FailPoints failPoints) {
+      JobThread jobs) {
+    String nodeId = node.nodeId();
+    RegistryAccess registry = node.registry();
+    Clock clock = node.clock();
+    FailPoints failPoints = node.failPoints();
     UploadLimits limits = settings.limits();
     this.chunks =
         new UploadChunks.Shared(registry, files, assets.fetchTimeout(), new TransferByteCounts());
@@ -115,18 +115,42 @@ public final class TransferModule implements AutoCloseable {
     UploadCompletion completion =
         new UploadCompletion(
             registry, assets, settings, openUploads, publisher, spools, reads, failPoints);
-    this.services =
-        List.of(
-            TransferServiceGrpc.bindService(
-                new TransferService(
-                    downloads,
-                    new UploadBaseSearch(registry, files, indexes, assets.fetchTimeout()),
-                    chunks,
-                    openUploads,
-                    writes,
-                    completion,
-                    completing)),
-            QuotaServiceGrpc.bindService(new QuotaService(registry)));
+    var bases = new UploadBaseSearch(registry, files, indexes, assets.fetchTimeout());
+
+    RpcTable rpcs = node.rpcs();
+    rpcs.receiving(
+        AssetManagerServiceGrpc.getUploadAssetMethod(),
+        response -> uploads.start(response, new UploadChunks(chunks, CallScope.current())));
+    rpcs.observed(
+        TransferServiceGrpc.getDownloadAssetMethod(),
+        (request, response) -> downloads.start(CallScope.current(), request, response));
+    rpcs.observed(
+        TransferServiceGrpc.getFindBaseMethod(),
+        (request, response) -> downloads.start(response, stream -> bases.answer(request, stream)));
+    rpcs.blocking(TransferServiceGrpc.getOpenUploadMethod(), openUploads::open);
+    rpcs.receiving(TransferServiceGrpc.getWriteUploadMethod(), this::writeUpload);
+    rpcs.async(TransferServiceGrpc.getGetUploadMethod(), openUploads::get);
+    rpcs.async(TransferServiceGrpc.getListUploadsMethod(), openUploads::list);
+    // A completion has its own thread, because it reads all bytes.
+    rpcs.blocking(
+        TransferServiceGrpc.getCompleteUploadMethod(),
+        completing,
+        "upload_id",
+        completion::complete);
+    rpcs.blocking(TransferServiceGrpc.getAbortUploadMethod(), openUploads::abort);
+    new QuotaService(registry).bindTo(rpcs);
+    registerMetrics(node.meters());
+  }
+
+  private StreamObserver<WriteUploadRequest> writeUpload(
+      ServerCallStreamObserver<WriteUploadResponse> response) {
+    try {
+      return writes.start(
+          CallScope.current(), new UploadChunks(chunks, CallScope.current()), response);
+    } catch (RuntimeException e) {
+      response.onError(ApiErrors.of(e));
+      return new IgnoredStream<>();
+    }
   }
 
   /**
@@ -141,12 +165,7 @@ public final class TransferModule implements AutoCloseable {
     return new Intake(uploads, chunks, publisher, completing);
   }
 
-  /** The services for transfers and quotas. */
-  public List<ServerServiceDefinition> services() {
-    return services;
-  }
-
-  public void registerMetrics(Meters meters) {
+  private void registerMetrics(Meters meters) {
     String name = "assetmanager_transfer_bytes";
     String help =
         "Bytes of uploads and downloads: moved over the network, skipped zeros, or reused from a base";
@@ -158,11 +177,6 @@ public final class TransferModule implements AutoCloseable {
                   name, help, counts::skipped, "direction", direction, "kind", "skipped");
               meters.counter(name, help, counts::reused, "direction", direction, "kind", "reused");
             });
-  }
-
-  /** Starts an upload in one stream. */
-  public StreamObserver<UploadAssetRequest> upload(StreamObserver<UploadAssetResponse> response) {
-    return uploads.start(response, new UploadChunks(chunks, CallScope.current()));
   }
 
   /** Stores bytes that this node has fetched or made, as if a client had uploaded them. Blocks. */

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.vm;
 
 import dev.assetmanagerd.asset.request.AssetSettings;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -14,22 +14,20 @@ import dev.assetmanagerd.vm.v1.Erasure;
 import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.vm.v1.GetErasureRequest;
 import dev.assetmanagerd.vm.v1.GetErasureResponse;
-import io.grpc.stub.StreamObserver;
 import java.util.Set;
 import java.util.TreeSet;
 
 /** Says what is left of an erased VM. */
-public record ErasureService(RegistryAccess registry, AssetSettings settings, FleetPrefetcher fleet)
-    implements ErasureServiceGrpc.AsyncService {
+public record ErasureService(
+    RegistryAccess registry, AssetSettings settings, FleetPrefetcher fleet) {
 
-  @Override
-  public void getErasure(GetErasureRequest request, StreamObserver<GetErasureResponse> response) {
-    UnaryResponses.answerBlocking(
-        response,
-        () ->
-            describe(
-                FieldChecks.id("name", request.getName()),
-                FieldChecks.optionalId("uid", request.getUid())));
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(ErasureServiceGrpc.getGetErasureMethod(), this::getErasure);
+  }
+
+  private GetErasureResponse getErasure(GetErasureRequest request) {
+    return describe(
+        FieldChecks.id("name", request.getName()), FieldChecks.optionalId("uid", request.getUid()));
   }
 
   private GetErasureResponse describe(String name, String uid) {

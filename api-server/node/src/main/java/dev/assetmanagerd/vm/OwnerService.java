@@ -3,7 +3,7 @@ package dev.assetmanagerd.vm;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.Role;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -19,7 +19,7 @@ import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
 import dev.assetmanagerd.vm.v1.SyncVmResponse;
 import dev.assetmanagerd.vm.v1.VmOptions;
-import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.util.Collections;
 import java.util.Set;
 import java.util.function.Function;
@@ -29,68 +29,59 @@ public record OwnerService(
     VmService service,
     RegistryAccess registry,
     RecoveryRecordWriter recoveryRecords,
-    boolean confinesVms)
-    implements OwnerServiceGrpc.AsyncService {
+    boolean confinesVms) {
   private static final int MAX_STATE_BYTES = 256 << 10;
 
-  @Override
-  public void syncVm(HostState state, StreamObserver<SyncVmResponse> response) {
-    UnaryResponses.answerOn(
-        service.threads(),
-        "name",
-        response,
-        () -> {
-          if (Collections.disjoint(
-              Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
-            throw ApiErrors.permissionDenied(
-                "this host's agent needs the role snapshotter to own VMs");
-          }
-          String name = FieldChecks.id("name", state.getName());
-          FieldChecks.id("owner.host", state.getOwner().getHost());
-          FieldChecks.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
-          VmRequestChecks.checked(state.getOptions());
-          if (hasUnknownClaim(state) || resumesAsOwner(state)) {
-            recoveryRecords.refresh(name); // the store may know more
-          }
-          if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
-            return service.read(vms -> vms.forHost(state));
-          }
-          SyncVm.Builder sync =
-              SyncVm.newBuilder()
-                  .setState(state.toBuilder().clearHeldEpoch().clearHeldSequence())
-                  .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
-                  .setConfined(confinesVms);
-          if (state.getStep() == HostState.Step.STEP_CLAIM
-              || state.getStep() == HostState.Step.STEP_ADOPT) {
-            service.waits().awaitRelease(name);
-            recoveryRecords.requireResumable(name);
-            SyncVmResponse current = service.read(vms -> vms.forHost(state));
-            if (mayBeDelayed(state, current.getHistory())) {
-              return current;
-            }
-          }
-          if (state.getStep() != HostState.Step.STEP_REPORT
-              && state.getStep() != HostState.Step.STEP_RELEASE) {
-            sync.setOfHead(service.<VmOptions>read(vms -> vms.ofHead(name)));
-          }
-          if (state.getOwner().getRun() != 0
-              && !service.<Boolean>read(vms -> vms.view().has(FormatFeature.VM_RUNS))) {
-            sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
-          }
-          if (!registry.<Boolean>readLocal(view -> view.has(FormatFeature.CLAIM_RESULTS))) {
-            sync.getStateBuilder().clearNotStarted();
-          }
-          CallScope scope = CallScope.current();
-          var unused =
-              registry.proposeAndWait(
-                  scope,
-                  scope.withOrigin(Command.newBuilder().setSyncVm(sync)),
-                  registry.deadline());
-          if (state.getStep() == HostState.Step.STEP_RELEASE) {
-            var unusedWarning = recoveryRecords.awaitBriefly(name);
-          }
-          return service.read(vms -> vms.forHost(state));
-        });
+  public void bindTo(RpcTable rpcs) {
+    rpcs.blocking(OwnerServiceGrpc.getSyncVmMethod(), service.threads(), "name", this::syncVm);
+  }
+
+  private SyncVmResponse syncVm(CallScope scope, HostState state) throws IOException {
+    if (Collections.disjoint(Caller.current().roles(), Set.of(Role.SNAPSHOTTER, Role.OPERATOR))) {
+      throw ApiErrors.permissionDenied("this host's agent needs the role snapshotter to own VMs");
+    }
+    String name = FieldChecks.id("name", state.getName());
+    FieldChecks.id("owner.host", state.getOwner().getHost());
+    FieldChecks.size("the request's size", state.getSerializedSize(), MAX_STATE_BYTES);
+    VmRequestChecks.checked(state.getOptions());
+    if (hasUnknownClaim(state) || resumesAsOwner(state)) {
+      recoveryRecords.refresh(name); // the store may know more
+    }
+    if (state.getStep() == HostState.Step.STEP_READ || isFromAnotherRegistry(state)) {
+      return service.read(vms -> vms.forHost(state));
+    }
+    SyncVm.Builder sync =
+        SyncVm.newBuilder()
+            .setState(state.toBuilder().clearHeldEpoch().clearHeldSequence())
+            .setProvedHost(Caller.current().agentName().map(Caller::hostOf).orElse(""))
+            .setConfined(confinesVms);
+    if (state.getStep() == HostState.Step.STEP_CLAIM
+        || state.getStep() == HostState.Step.STEP_ADOPT) {
+      service.waits().awaitRelease(name);
+      recoveryRecords.requireResumable(name);
+      SyncVmResponse current = service.read(vms -> vms.forHost(state));
+      if (mayBeDelayed(state, current.getHistory())) {
+        return current;
+      }
+    }
+    if (state.getStep() != HostState.Step.STEP_REPORT
+        && state.getStep() != HostState.Step.STEP_RELEASE) {
+      sync.setOfHead(service.<VmOptions>read(vms -> vms.ofHead(name)));
+    }
+    if (state.getOwner().getRun() != 0
+        && !service.<Boolean>read(vms -> vms.view().has(FormatFeature.VM_RUNS))) {
+      sync.getStateBuilder().getOwnerBuilder().clearRun(); // restored from an older backup
+    }
+    if (!registry.<Boolean>readLocal(view -> view.has(FormatFeature.CLAIM_RESULTS))) {
+      sync.getStateBuilder().clearNotStarted();
+    }
+    var unused =
+        registry.proposeAndWait(
+            scope, scope.withOrigin(Command.newBuilder().setSyncVm(sync)), registry.deadline());
+    if (state.getStep() == HostState.Step.STEP_RELEASE) {
+      var unusedWarning = recoveryRecords.awaitBriefly(name);
+    }
+    return service.read(vms -> vms.forHost(state));
   }
 
   /** Whether a claim could be a late copy of one whose end the registry has forgotten. */

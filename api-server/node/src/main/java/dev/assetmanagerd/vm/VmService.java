@@ -4,7 +4,7 @@ import com.google.protobuf.Message;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.call.CallScope;
-import dev.assetmanagerd.call.UnaryResponses;
+import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.errors.VmErrors;
@@ -32,31 +32,27 @@ import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.set.v1.FileUses;
 import dev.assetmanagerd.set.v1.GetSetResponse;
-import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
 import dev.assetmanagerd.vm.v1.ImportVmRequest;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.ListVmsResponse;
-import dev.assetmanagerd.vm.v1.PrepareVmRequest;
-import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.RestoreVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmResponse;
 import dev.assetmanagerd.vm.v1.UndeleteVmRequest;
 import dev.assetmanagerd.vm.v1.UpdateVmRequest;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
+import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 
@@ -73,130 +69,112 @@ public record VmService(
     VmEraser eraser,
     VmOwnerWaiter waits,
     Clock clock,
-    Executor threads)
-    implements VmServiceGrpc.AsyncService {
+    Executor threads) {
 
   /** Changes a VM, and returns the outcome of its command. */
-  private interface Change {
-    Outcome make(CallScope scope, String name) throws IOException;
+  private interface Change<Q> {
+    Outcome make(CallScope scope, String name, Q request) throws IOException;
   }
 
-  @Override
-  public void createVm(CreateVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          if (request.getFrom().isEmpty() && !request.getDirectory().isEmpty()) {
-            throw notAnAgent();
-          }
-          Optional<String> original = FieldChecks.vmOf(request.getFrom());
-          original.ifPresent(waits::awaitRelease);
-          boolean forksHead = original.isPresent() && request.getCheckpoint().isEmpty();
-          if (forksHead) {
-            recoveryRecords.requireResumable(FieldChecks.id("from", original.get()));
-          }
-          boolean ownerIsSilent = forksHead && !waits.awaitAcceptedSaves(original.get());
-          return addHead(scope, request.getFrom(), plans -> plans.create(request, ownerIsSilent));
-        });
+  public void bindTo(RpcTable rpcs) {
+    bindChange(rpcs, VmServiceGrpc.getCreateVmMethod(), CreateVmRequest::getName, this::createVm);
+    bindChange(
+        rpcs, VmServiceGrpc.getRestoreVmMethod(), RestoreVmRequest::getName, this::restoreVm);
+    bindChange(rpcs, VmServiceGrpc.getUpdateVmMethod(), UpdateVmRequest::getName, this::updateVm);
+    bindChange(
+        rpcs, VmServiceGrpc.getReleaseVmMethod(), ReleaseVmRequest::getName, this::releaseVm);
+    bindChange(rpcs, VmServiceGrpc.getDeleteVmMethod(), DeleteVmRequest::getName, this::deleteVm);
+    bindChange(
+        rpcs, VmServiceGrpc.getUndeleteVmMethod(), UndeleteVmRequest::getName, this::undeleteVm);
+    bindChange(rpcs, VmServiceGrpc.getImportVmMethod(), ImportVmRequest::getName, this::importVm);
+    rpcs.async(VmServiceGrpc.getGetVmMethod(), this::getVm);
+    rpcs.async(VmServiceGrpc.getListVmsMethod(), this::listVms);
+    rpcs.refuse(VmServiceGrpc.getPrepareVmMethod(), VmService::notAnAgent);
+    rpcs.refuse(VmServiceGrpc.getSaveVmMethod(), VmService::notAnAgent);
+    rpcs.refuse(VmServiceGrpc.getAwaitVmMethod(), VmService::notAnAgent);
   }
 
-  @Override
-  public void restoreVm(RestoreVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          waits.awaitRelease(name);
-          return addHead(scope, "", plans -> plans.restore(request));
-        });
+  private Outcome createVm(CallScope scope, String name, CreateVmRequest request)
+      throws IOException {
+    if (request.getFrom().isEmpty() && !request.getDirectory().isEmpty()) {
+      throw notAnAgent();
+    }
+    Optional<String> original = FieldChecks.vmOf(request.getFrom());
+    original.ifPresent(waits::awaitRelease);
+    boolean forksHead = original.isPresent() && request.getCheckpoint().isEmpty();
+    if (forksHead) {
+      recoveryRecords.requireResumable(FieldChecks.id("from", original.get()));
+    }
+    boolean ownerIsSilent = forksHead && !waits.awaitAcceptedSaves(original.get());
+    return addHead(scope, request.getFrom(), plans -> plans.create(request, ownerIsSilent));
   }
 
-  @Override
-  public void updateVm(UpdateVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          EditVm edit = read(vms -> VmChangeCommands.edit(vms, request));
-          if (!VmChangeCommands.needsNewHead(request)) {
-            return propose(scope, Command.newBuilder().setEditVm(edit));
-          }
-          waits.awaitRelease(name);
-          recoveryRecords.requireResumable(name);
-          GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
-          VmChangeCommands.requireHead(request.getExpectedHead(), head.getAsset().getId());
-          FileUses disks =
-              request.getImage().isEmpty()
-                  ? FileUses.getDefaultInstance()
-                  : new SavedVolumeDetector(sets.files(), head).uses();
-          return addHead(
-              scope,
-              request.getImage(),
-              plans -> plans.update(request, edit, head.getAsset().getId(), disks));
-        });
+  private Outcome restoreVm(CallScope scope, String name, RestoreVmRequest request)
+      throws IOException {
+    waits.awaitRelease(name);
+    return addHead(scope, "", plans -> plans.restore(request));
   }
 
-  @Override
-  public void releaseVm(ReleaseVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          VmRequestChecks.ownershipToken(request.getOwnershipToken());
-          if (request.getForce()) {
-            return propose(
-                scope,
-                Command.newBuilder()
-                    .setForceRelease(
-                        this.<ForceRelease>read(
-                            vms -> VmChangeCommands.forceRelease(vms, request))));
-          }
-          waits.awaitRelease(name);
-          Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
-          if (busy.isPresent()) {
-            throw ErrorReason.VM_OWNED.error("name: " + busy.get());
-          }
-          return Outcome.getDefaultInstance();
-        });
+  private Outcome updateVm(CallScope scope, String name, UpdateVmRequest request)
+      throws IOException {
+    EditVm edit = read(vms -> VmChangeCommands.edit(vms, request));
+    if (!VmChangeCommands.needsNewHead(request)) {
+      return propose(scope, Command.newBuilder().setEditVm(edit));
+    }
+    waits.awaitRelease(name);
+    recoveryRecords.requireResumable(name);
+    GetSetResponse head = read(vms -> SetService.describe(vms.view(), "name", "vm:" + name));
+    VmChangeCommands.requireHead(request.getExpectedHead(), head.getAsset().getId());
+    FileUses disks =
+        request.getImage().isEmpty()
+            ? FileUses.getDefaultInstance()
+            : new SavedVolumeDetector(sets.files(), head).uses();
+    return addHead(
+        scope,
+        request.getImage(),
+        plans -> plans.update(request, edit, head.getAsset().getId(), disks));
   }
 
-  @Override
-  public void deleteVm(DeleteVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          if (!request.getForce() && !erasesEarlier(request)) {
-            waits.awaitRelease(name);
-          }
-          if (request.getErase()) {
-            recoveryRecords.reconciler().prepareErasure();
-            // An erasure would succeed, and miss a VM whose record has yet to reach the store.
-            if (!read(vms -> vms.rows().hasExisted(name))) {
-              throw VmErrors.unknown("name", name);
-            }
-          }
-          String uid =
-              erasesEarlier(request)
-                  ? request.getUid()
-                  : read(vms -> vms.checkedUid(name, request.getUid()));
-          return propose(
-              scope,
-              request.getErase()
-                  ? eraser.command(request, uid)
-                  : Command.newBuilder()
-                      .setRemoveVm(
-                          RemoveVm.newBuilder()
-                              .setName(name)
-                              .setUid(uid)
-                              .setForce(request.getForce())));
-        });
+  private Outcome releaseVm(CallScope scope, String name, ReleaseVmRequest request) {
+    VmRequestChecks.ownershipToken(request.getOwnershipToken());
+    if (request.getForce()) {
+      return propose(
+          scope,
+          Command.newBuilder()
+              .setForceRelease(
+                  this.<ForceRelease>read(vms -> VmChangeCommands.forceRelease(vms, request))));
+    }
+    waits.awaitRelease(name);
+    Optional<String> busy = read(vms -> VmRows.busy(name, vms.live("name", name)));
+    if (busy.isPresent()) {
+      throw ErrorReason.VM_OWNED.error("name: " + busy.get());
+    }
+    return Outcome.getDefaultInstance();
+  }
+
+  private Outcome deleteVm(CallScope scope, String name, DeleteVmRequest request)
+      throws IOException {
+    if (!request.getForce() && !erasesEarlier(request)) {
+      waits.awaitRelease(name);
+    }
+    if (request.getErase()) {
+      recoveryRecords.reconciler().prepareErasure();
+      // An erasure would succeed, and miss a VM whose record has yet to reach the store.
+      if (!read(vms -> vms.rows().hasExisted(name))) {
+        throw VmErrors.unknown("name", name);
+      }
+    }
+    String uid =
+        erasesEarlier(request)
+            ? request.getUid()
+            : read(vms -> vms.checkedUid(name, request.getUid()));
+    return propose(
+        scope,
+        request.getErase()
+            ? eraser.command(request, uid)
+            : Command.newBuilder()
+                .setRemoveVm(
+                    RemoveVm.newBuilder().setName(name).setUid(uid).setForce(request.getForce())));
   }
 
   private boolean erasesEarlier(DeleteVmRequest request) {
@@ -205,68 +183,43 @@ public record VmService(
         && read(vms -> vms.rows().earlier(request.getName(), request.getUid()).isPresent());
   }
 
-  @Override
-  public void undeleteVm(UndeleteVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) ->
-            propose(
-                scope, Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name))));
+  private Outcome undeleteVm(CallScope scope, String name, UndeleteVmRequest request) {
+    return propose(
+        scope, Command.newBuilder().setUndeleteVm(UndeleteVm.newBuilder().setName(name)));
   }
 
-  @Override
-  public void importVm(ImportVmRequest request, StreamObserver<VmResponse> response) {
-    change(
-        request,
-        request.getName(),
-        response,
-        (scope, name) -> {
-          if (request.getSnapshotIdsCount() > SnapshotRequestChecks.MAX_SAVES) {
-            throw ApiErrors.invalid(
-                "snapshot_ids", "may have at most " + SnapshotRequestChecks.MAX_SAVES + " entries");
-          }
-          request.getSnapshotIdsList().forEach(id -> FieldChecks.id("snapshot_ids", id));
-          return propose(
-              scope,
-              Command.newBuilder()
-                  .setImportVm(
-                      ImportVm.newBuilder()
-                          .setName(name)
-                          .setOptions(VmRequestChecks.checked(request.getOptions()))
-                          .addAllSnapshotIds(request.getSnapshotIdsList())));
-        });
+  private Outcome importVm(CallScope scope, String name, ImportVmRequest request) {
+    if (request.getSnapshotIdsCount() > SnapshotRequestChecks.MAX_SAVES) {
+      throw ApiErrors.invalid(
+          "snapshot_ids", "may have at most " + SnapshotRequestChecks.MAX_SAVES + " entries");
+    }
+    request.getSnapshotIdsList().forEach(id -> FieldChecks.id("snapshot_ids", id));
+    return propose(
+        scope,
+        Command.newBuilder()
+            .setImportVm(
+                ImportVm.newBuilder()
+                    .setName(name)
+                    .setOptions(VmRequestChecks.checked(request.getOptions()))
+                    .addAllSnapshotIds(request.getSnapshotIdsList())));
   }
 
-  @Override
-  public void getVm(GetVmRequest request, StreamObserver<VmResponse> response) {
+  private CompletableFuture<VmResponse> getVm(CallScope scope, GetVmRequest request) {
     List<Warning> doubts = doubts();
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            registry.read(
-                scope,
-                registry.deadline(),
-                view -> {
-                  return Warnings.add(
-                          views(view).get(FieldChecks.id("name", asked.getName())), doubts)
-                      .build();
-                }));
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view ->
+            Warnings.add(views(view).get(FieldChecks.id("name", request.getName())), doubts)
+                .build());
   }
 
-  @Override
-  public void listVms(ListVmsRequest request, StreamObserver<ListVmsResponse> response) {
+  private CompletableFuture<ListVmsResponse> listVms(CallScope scope, ListVmsRequest request) {
     List<Warning> doubts = doubts();
-    UnaryResponses.answer(
-        request,
-        response,
-        (scope, asked) ->
-            registry.read(
-                scope,
-                registry.deadline(),
-                view -> Warnings.add(views(view).list(asked).toBuilder(), doubts).build()));
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view -> Warnings.add(views(view).list(request).toBuilder(), doubts).build());
   }
 
   private List<Warning> doubts() {
@@ -274,59 +227,48 @@ public record VmService(
         .toList();
   }
 
-  @Override
-  public void prepareVm(PrepareVmRequest request, StreamObserver<PrepareVmResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  @Override
-  public void saveVm(SaveVmRequest request, StreamObserver<SaveVmResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  @Override
-  public void awaitVm(AwaitVmRequest request, StreamObserver<VmResponse> response) {
-    response.onError(notAnAgent());
-  }
-
-  private void change(
-      Message request, String name, StreamObserver<VmResponse> response, Change change) {
-    UnaryResponses.answerOn(
+  private <Q extends Message> void bindChange(
+      RpcTable rpcs,
+      MethodDescriptor<Q, VmResponse> method,
+      Function<Q, String> name,
+      Change<Q> change) {
+    rpcs.blocking(
+        method,
         threads,
         "name",
-        response,
-        () -> {
-          CallScope scope = CallScope.current();
-          FieldChecks.id("name", name);
-          scope.asksFor(request);
-          Outcome outcome = makeOnce(scope, request, name, change);
-          List<Warning> warnings = new ArrayList<>(VmChangeCommands.warningsOf(request, outcome));
-          if (VmChangeCommands.movesNoBytes(request)) {
-            recoveryRecords
-                .awaitBriefly(name)
-                .map(WarningReason.RECOVERY_RECORD_DELAYED::of)
-                .ifPresent(warnings::add);
-          } else {
-            recoveryRecords.await(name);
-          }
-          Vm.Builder vm = read(vms -> vms.describeChanged(name, outcome));
-          if (request instanceof DeleteVmRequest deletion && deletion.getErase()) {
-            eraser.finish(name, deletion.getUid(), outcome);
-            if (!deletion.getUid().isEmpty()) {
-              vm.setUid(
-                  deletion.getUid()); // a recovery may have left nothing else of an earlier VM
-            }
-          }
-          return Warnings.add(VmResponse.newBuilder().setVm(vm), warnings).build();
-        });
+        (scope, request) -> change(scope, name.apply(request), request, change));
   }
 
-  private Outcome makeOnce(CallScope scope, Message request, String name, Change change)
-      throws IOException {
+  private <Q extends Message> VmResponse change(
+      CallScope scope, String name, Q request, Change<Q> change) throws IOException {
+    FieldChecks.id("name", name);
+    scope.asksFor(request);
+    Outcome outcome = makeOnce(scope, request, name, change);
+    List<Warning> warnings = new ArrayList<>(VmChangeCommands.warningsOf(request, outcome));
+    if (VmChangeCommands.movesNoBytes(request)) {
+      recoveryRecords
+          .awaitBriefly(name)
+          .map(WarningReason.RECOVERY_RECORD_DELAYED::of)
+          .ifPresent(warnings::add);
+    } else {
+      recoveryRecords.await(name);
+    }
+    Vm.Builder vm = read(vms -> vms.describeChanged(name, outcome));
+    if (request instanceof DeleteVmRequest deletion && deletion.getErase()) {
+      eraser.finish(name, deletion.getUid(), outcome);
+      if (!deletion.getUid().isEmpty()) {
+        vm.setUid(deletion.getUid()); // a recovery may have left nothing else of an earlier VM
+      }
+    }
+    return Warnings.add(VmResponse.newBuilder().setVm(vm), warnings).build();
+  }
+
+  private <Q extends Message> Outcome makeOnce(
+      CallScope scope, Q request, String name, Change<Q> change) throws IOException {
     FinalAnswer.Attempt attempt =
         () -> {
           recoveryRecords.refresh(name);
-          return change.make(scope, name);
+          return change.make(scope, name, request);
         };
     try {
       // Only an agent makes a plain release, so the log cannot rule one out.

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.server.node;
 
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetBlockIndexes;
 import dev.assetmanagerd.asset.AssetDeletion;
@@ -13,6 +14,8 @@ import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.CancellableBlobReads;
+import dev.assetmanagerd.call.RpcTable;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.NodeConfig;
@@ -40,7 +43,6 @@ import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.set.SetService;
-import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.ReadyCopies;
@@ -52,8 +54,6 @@ import dev.assetmanagerd.vm.OwnerService;
 import dev.assetmanagerd.vm.VmEraser;
 import dev.assetmanagerd.vm.VmOwnerWaiter;
 import dev.assetmanagerd.vm.VmService;
-import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
-import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -142,8 +142,7 @@ record AssetFeature(
     TransferModule transfers =
         node.closeAtStop(
             new TransferModule(
-                node.nodeId(),
-                calls,
+                node,
                 assets,
                 in.transfers(),
                 blobs,
@@ -151,9 +150,7 @@ record AssetFeature(
                 indexes,
                 in.signatures(),
                 new CancellableBlobReads(closers),
-                jobs,
-                node.clock(),
-                failPoints));
+                jobs));
     RecoveryRecordWriter recoveryRecords =
         new RecoveryRecordWriter(
             node,
@@ -205,21 +202,43 @@ record AssetFeature(
             failPoints);
     preparation.registerMetrics(node.meters());
 
-    AssetService service =
-        new AssetService(
-            transfers,
-            new AssetRegistration(calls, blobs, in.copies(), content, in.signatures(), assets),
-            new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access),
-            new AssetQueries(calls, in.builds(), failPoints, node.io()),
-            new AssetLeaseCalls(calls, config.leases()),
-            new AssetDeletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints),
-            garbage,
-            preparation,
-            preparing,
-            timer);
-    node.serve(dev.assetmanagerd.api.v1.AssetManagerServiceGrpc.bindService(service));
-    node.serve(dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.bindService(service));
-    transfers.services().forEach(node::serve);
+    var registration =
+        new AssetRegistration(calls, blobs, in.copies(), content, in.signatures(), assets);
+    var reads = new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access);
+    var queries = new AssetQueries(calls, in.builds(), failPoints, node.io());
+    var leasing = new AssetLeaseCalls(calls, config.leases());
+    var deletion =
+        new AssetDeletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints);
+    RpcTable rpcs = node.rpcs();
+    rpcs.observed(
+        AssetManagerServiceGrpc.getRegisterAssetMethod(),
+        (request, response) ->
+            UnaryResponses.answerInTime(
+                Runnable::run,
+                timer,
+                "location",
+                false,
+                response,
+                () -> registration.register(request)));
+    rpcs.async(
+        AssetManagerServiceGrpc.getGetAssetMethod(),
+        (scope, request) ->
+            request.getEnsureLocal()
+                ? UnaryResponses.inTime(reads.get(scope, request), timer, "ensure_local")
+                : reads.get(scope, request));
+    rpcs.async(AssetManagerServiceGrpc.getListAssetsMethod(), reads::list);
+    rpcs.async(AssetManagerServiceGrpc.getQueryAssetsMethod(), queries::query);
+    rpcs.async(AssetManagerServiceGrpc.getAcquireAssetMethod(), leasing::acquire);
+    rpcs.async(AssetManagerServiceGrpc.getReleaseAssetMethod(), leasing::release);
+    rpcs.async(AssetManagerServiceGrpc.getDeleteAssetMethod(), deletion::delete);
+    rpcs.observed(
+        AssetManagerServiceGrpc.getPrepareAssetsMethod(),
+        (request, response) -> preparation.serve(request, response, preparing, timer));
+    // UploadAsset and GarbageCollect were bound with their features above.
+    rpcs.alias(
+        AssetManagerServiceGrpc.SERVICE_NAME,
+        dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.getServiceDescriptor());
+
     PackTransferPresigner direct =
         new PackTransferPresigner(
             config.storage().s3().directHosts() ? in.transfers().direct() : Optional::empty);
@@ -241,7 +260,7 @@ record AssetFeature(
             in.signatures(),
             recoveryRecords,
             node.clock());
-    node.serve(SetServiceGrpc.bindService(sets));
+    sets.bindTo(rpcs);
     ErasureRecords erasures = new ErasureRecords(calls, blobs, assets::backend);
     ErasedBlobSweep.start(
         node, erasures, () -> recoveryRecords.ownership().refusal().isEmpty(), garbage::reap);
@@ -255,12 +274,10 @@ record AssetFeature(
             new VmOwnerWaiter(calls, fleet),
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
-    node.serve(VmServiceGrpc.bindService(vms));
-    node.serve(
-        OwnerServiceGrpc.bindService(
-            new OwnerService(
-                vms, calls, recoveryRecords, config.values().get(AccessOptions.CONFINE_VMS))));
-    transfers.registerMetrics(node.meters());
+    vms.bindTo(rpcs);
+    new OwnerService(vms, calls, recoveryRecords, config.values().get(AccessOptions.CONFINE_VMS))
+        .bindTo(rpcs);
+
     return new AssetFeature(
         files,
         indexes,

@@ -78,8 +78,8 @@ final class NodeApi {
             resources, clientCalls, gate, forwarding, features.offset(), features.guard());
     List<ServerServiceDefinition> services =
         Stream.concat(
-                features.node().services().stream().map(path::toAssets),
-                features.node().plainServices().stream().map(path::toOthers))
+                features.node().rpcs().services().stream().map(path::toAssets),
+                features.node().plainRpcs().services().stream().map(path::toOthers))
             .toList();
     Executor threads = parts.add(new ElasticThreadPool("call", CALL_THREADS));
     this.rpc =

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.server.node;
 
-import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.asset.LabelService;
@@ -10,7 +9,6 @@ import dev.assetmanagerd.asset.SignatureService;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.audit.AuditRetention;
 import dev.assetmanagerd.audit.AuditTrailService;
-import dev.assetmanagerd.audit.v1.AuditServiceGrpc;
 import dev.assetmanagerd.backup.BackupFeature;
 import dev.assetmanagerd.backup.BackupSettings;
 import dev.assetmanagerd.base.Threads;
@@ -19,12 +17,10 @@ import dev.assetmanagerd.build.BuildListService;
 import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.build.DefaultKernel;
 import dev.assetmanagerd.build.LocalBuilds;
-import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.channel.ChannelWarming;
-import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.cluster.ClusterFeature;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
@@ -34,7 +30,6 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
 import dev.assetmanagerd.console.ConsoleService;
 import dev.assetmanagerd.console.RecentMetricSamples;
-import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.AgentBlobSender;
@@ -53,12 +48,8 @@ import dev.assetmanagerd.guard.VmAccessGuard;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
-import dev.assetmanagerd.image.v1.ImageServiceGrpc;
 import dev.assetmanagerd.importer.ImportService;
-import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
-import dev.assetmanagerd.label.v1.LabelServiceGrpc;
-import dev.assetmanagerd.lease.LeaseService;
-import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
+import dev.assetmanagerd.lease.LeaseFeature;
 import dev.assetmanagerd.move.StoreSelector;
 import dev.assetmanagerd.move.StoreService;
 import dev.assetmanagerd.move.SwitchingBlobStore;
@@ -74,19 +65,14 @@ import dev.assetmanagerd.recovery.StoreIdentity;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
-import dev.assetmanagerd.revocation.v1.RevocationServiceGrpc;
-import dev.assetmanagerd.search.v1.SearchServiceGrpc;
 import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.setup.host.SignaturePolicyLoader;
 import dev.assetmanagerd.setup.node.BackupSetup;
-import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
-import dev.assetmanagerd.store.v1.StoreServiceGrpc;
 import dev.assetmanagerd.transfer.TransferSettings;
 import dev.assetmanagerd.transfer.UploadLimits;
 import dev.assetmanagerd.vm.ErasureService;
 import dev.assetmanagerd.vm.HostClaimRecovery;
-import dev.assetmanagerd.vm.v1.ErasureServiceGrpc;
 import dev.assetmanagerd.watch.WatchDispatcher;
 import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import java.io.IOException;
@@ -178,9 +164,8 @@ record NodeFeatures(
             raft.lineage(),
             resources.environment().storePoll());
     ForAssets forAssets = startForAssets(node, inputs, member.links());
-    node.serve(
-        StoreServiceGrpc.bindService(
-            new StoreService(node, stores, blobs, members, forAssets.assets().recoveryRecords())));
+    new StoreService(node, stores, blobs, members, forAssets.assets().recoveryRecords())
+        .bindTo(node.rpcs());
     Prefetcher prefetcher = forAssets.prefetch().prefetcher();
     ReportingAgents agents = forAssets.prefetch().agents();
     StoreOwnership ownership = forAssets.assets().recoveryRecords().ownership();
@@ -193,29 +178,29 @@ record NodeFeatures(
     var heals =
         new LostBlobReceiver(
             node.registry(), assets, blobs, forAssets.assets().transfers().intake());
-    node.serve(
-        AgentServiceGrpc.bindService(
-            new AgentService(
-                node,
-                forAssets.assets().source(),
-                agents,
-                raft,
-                signatures,
-                suspects,
-                heals,
-                forAssets.assets().direct(),
-                new PendingRevocationsAndErasures(
-                    node.registry(), ownership, "/" + raft.lineage(), confinesVms))));
-    node.servePlain(
-        BlobServiceGrpc.bindService(
-            new AgentBlobSender(
-                node.registry(),
-                forAssets.assets().files(),
-                forAssets.assets().indexes(),
-                cache.streamsForAgents(prefetcher),
-                new SlowFetchWaiter(node, forAssets.assets().files(), assets.fetchTimeout()),
-                prefetcher::expects,
-                identity::mismatch)));
+    new AgentService(
+            node,
+            forAssets.assets().source(),
+            agents,
+            raft,
+            signatures,
+            suspects,
+            heals,
+            forAssets.assets().direct(),
+            new PendingRevocationsAndErasures(
+                node.registry(), ownership, "/" + raft.lineage(), confinesVms))
+        .bindTo(node.rpcs());
+    node.plainRpcs()
+        .add(
+            BlobServiceGrpc.bindService(
+                new AgentBlobSender(
+                    node.registry(),
+                    forAssets.assets().files(),
+                    forAssets.assets().indexes(),
+                    cache.streamsForAgents(prefetcher),
+                    new SlowFetchWaiter(node, forAssets.assets().files(), assets.fetchTimeout()),
+                    prefetcher::expects,
+                    identity::mismatch)));
     cache.scrub(node, config, assets, blobs, copies);
     startBackups(node, resources, raft, forAssets.assets().recoveryRecords());
     ClusterFeature.start(
@@ -254,17 +239,17 @@ record NodeFeatures(
     CompletableFuture<FleetPrefetcher> fleet = new CompletableFuture<>();
     AssetFeature assets =
         AssetFeature.start(node, in, () -> hostClaims.join().restore(), fleet::join);
-    node.serve(LeaseServiceGrpc.bindService(new LeaseService(registry, config.leases())));
-    node.serve(BuildServiceGrpc.bindService(new BuildListService(registry)));
-    node.serve(SearchServiceGrpc.bindService(node.closeAtStop(new SearchService(registry))));
-    node.serve(AuditServiceGrpc.bindService(new AuditTrailService(registry)));
-    node.serve(LabelServiceGrpc.bindService(new LabelService(registry, in.signatures())));
-    node.serve(SignatureServiceGrpc.bindService(new SignatureService(registry, in.signatures())));
+    LeaseFeature.bind(node.rpcs(), registry, config.leases());
+    new BuildListService(registry).bindTo(node.rpcs());
+    node.closeAtStop(new SearchService(registry)).bindTo(node.rpcs());
+    new AuditTrailService(registry).bindTo(node.rpcs());
+    new LabelService(registry, in.signatures()).bindTo(node.rpcs());
+    new SignatureService(registry, in.signatures()).bindTo(node.rpcs());
     var readers = in.copies().readers(settings.backend(), in.blobs());
     var imports =
         new ImportService(
             registry, settings, config.leases(), readers, assets.content(), node.scheduler());
-    node.serve(ImportServiceGrpc.bindService(node.closeAtStop(imports)));
+    node.closeAtStop(imports).bindTo(node.rpcs());
     var prefetch =
         PrefetchFeature.start(
             node,
@@ -281,9 +266,7 @@ record NodeFeatures(
     ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
     node.closeAtStop(inspecting::shutdownNow);
     var contents = new AssetContentDetector(assets.files(), settings.check(), inspecting);
-    node.serve(
-        ChannelServiceGrpc.bindService(
-            new ChannelService(registry, prefetch.fleet(), in.signatures(), contents)));
+    new ChannelService(registry, prefetch.fleet(), in.signatures(), contents).bindTo(node.rpcs());
     PullRunner pulls =
         node.closeAtStop(
             new PullRunner(
@@ -294,14 +277,10 @@ record NodeFeatures(
                 settings.fetchTimeout()));
     LocalBuilds.start(node, config.builderd(), pulls);
     ImageTagRefresh.start(node, config.builderd(), pulls);
-    node.serve(
-        ImageServiceGrpc.bindService(
-            new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())));
-    node.serve(
-        ErasureServiceGrpc.bindService(new ErasureService(registry, settings, prefetch.fleet())));
-    node.serve(
-        RevocationServiceGrpc.bindService(
-            new RevocationService(registry, assets.recoveryRecords())));
+    new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())
+        .bindTo(node.rpcs());
+    new ErasureService(registry, settings, prefetch.fleet()).bindTo(node.rpcs());
+    new RevocationService(registry, assets.recoveryRecords()).bindTo(node.rpcs());
     ChannelWarming.start(node, prefetch.fleet());
     return new ForAssets(assets, prefetch);
   }
@@ -356,7 +335,7 @@ record NodeFeatures(
     node.meters()
         .gauge(
             "assetmanager_watchers", "Open calls of WatchAssets and PollChanges", watches::count);
-    node.servePlain(WatchServiceGrpc.bindService(watches));
+    node.plainRpcs().add(WatchServiceGrpc.bindService(watches));
     return watches;
   }
 
@@ -377,7 +356,7 @@ record NodeFeatures(
               .setBackupsKept(config.backups().keep())
               .build();
       var console = node.closeAtStop(new ConsoleService(settings, registry, lastHour));
-      node.servePlain(ConsoleServiceGrpc.bindService(console));
+      console.bindTo(node.plainRpcs());
     }
   }
 }

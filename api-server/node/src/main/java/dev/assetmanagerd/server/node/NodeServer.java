@@ -121,7 +121,7 @@ public final class NodeServer implements DaemonCommand.Running {
             new NodeHealthMonitor(
                 member.health(),
                 api.rpc(),
-                features.node().services(),
+                features.node().rpcs().services(),
                 member::checkApplying,
                 environment.scheduler()));
 

@@ -29,6 +29,6 @@ final class SysdumpFiles {
           member.raft().verifyRegistry();
           return "in order\n";
         });
-    node.servePlain(new NodeSupportReport(node.nodeId(), files, node.io()).bindService());
+    node.plainRpcs().add(new NodeSupportReport(node.nodeId(), files, node.io()).bindService());
   }
 }

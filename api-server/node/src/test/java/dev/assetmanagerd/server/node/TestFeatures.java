@@ -26,7 +26,7 @@ public final class TestFeatures implements AutoCloseable {
   }
 
   public List<ServerServiceDefinition> services() {
-    return context.node.services();
+    return context.node.rpcs().services();
   }
 
   public LeadershipListener leadershipListener() {
