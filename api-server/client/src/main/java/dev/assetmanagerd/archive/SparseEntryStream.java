@@ -41,7 +41,7 @@ final class SparseEntryStream extends InputStream {
     if (inHole) {
       Arrays.fill(into, offset, offset + length, (byte) 0);
     } else if (stored.readNBytes(into, offset, length) < length) {
-      throw new BadImageException("a sparse file in the archive is truncated");
+      throw new BadImageException("a file in the archive is truncated");
     }
     position += length;
     return length;

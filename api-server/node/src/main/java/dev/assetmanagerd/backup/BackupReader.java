@@ -1,5 +1,7 @@
 package dev.assetmanagerd.backup;
 
+import dev.assetmanagerd.archive.BadImageException;
+import dev.assetmanagerd.archive.TarReader;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.stream.StreamDigester;
 import java.io.BufferedInputStream;
@@ -14,8 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.Arrays;
-import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +29,9 @@ public final class BackupReader {
 
   /** Maximum to read after the last entry; tar pads the end of an archive with zeros. */
   private static final int PADDING_BYTES_MAX = 1 << 20;
+
+  /** The decompressor keeps the name and the comment from the gzip header in memory. */
+  private static final int GZIP_HEADER_BYTES_MAX = 1 << 20;
 
   private final Source source;
   private final Path work;
@@ -57,9 +60,10 @@ public final class BackupReader {
   private UnpackedBackup unpack() throws IOException {
     // The buffer stays at the first byte after the compressed data.
     var bytes = new BufferedInputStream(source, BUFFER_BYTES);
-    try (GzipCompressorInputStream gzip = opened(bytes);
-        TarArchiveInputStream tar =
-            new TarArchiveInputStream(gzip, StandardCharsets.UTF_8.name())) {
+    try (GzipCompressorInputStream gzip = opened(bytes)) {
+      source.inGzipHeader = false;
+      // Unlike the reader of commons-compress, this one limits long names and PAX headers.
+      TarReader tar = new TarReader(gzip, TarReader.Limits.NODE);
       byte[] manifestBytes = small(tar, BackupArchiveEntries.MANIFEST);
       BackupManifest manifest = BackupManifest.parse(manifestBytes);
       Path registry = unpack(tar, BackupArchiveEntries.REGISTRY, manifest.registry());
@@ -82,7 +86,7 @@ public final class BackupReader {
     try {
       return new GzipCompressorInputStream(bytes);
     } catch (IOException e) {
-      if (source.failure != null) {
+      if (source.failure != null || e instanceof BadBackupException) {
         throw e;
       }
       throw new BadBackupException(
@@ -111,17 +115,15 @@ public final class BackupReader {
     return "the backup is damaged in %s, at or before byte %d".formatted(reading, source.count);
   }
 
-  private TarArchiveEntry next(TarArchiveInputStream tar, String name) throws IOException {
+  private TarReader.Header next(TarReader tar, String name) throws IOException {
     boolean first = name.equals(BackupArchiveEntries.MANIFEST);
     reading = name;
-    TarArchiveEntry entry;
+    TarReader.Header entry;
     try {
-      entry = tar.getNextEntry();
-    } catch (IOException e) {
-      if (first && source.failure == null && !source.ended && !(e instanceof EOFException)) {
-        throw new BadBackupException("not a backup: it is gzipped, but not a tar archive", e);
-      }
-      throw e;
+      entry = tar.next();
+    } catch (BadImageException e) {
+      throw new BadBackupException(
+          (first ? "not a backup: it is gzipped, but " : damaged() + ": ") + e.getMessage(), e);
     }
     if (entry == null) {
       throw new BadBackupException(
@@ -129,40 +131,39 @@ public final class BackupReader {
               ? "not a backup: the archive is empty"
               : "the backup is truncated: it has no %s".formatted(name));
     }
-    if (!entry.getName().equals(name) || !entry.isFile()) {
+    if (!entry.path().equals(name) || entry.type() != '0') {
+      String found = BadImageException.quoted(entry.path());
       throw new BadBackupException(
           first
-              ? "not a backup: its first entry is \"%s\", not %s".formatted(entry.getName(), name)
-              : "the backup is damaged: it has \"%s\" instead of %s"
-                  .formatted(entry.getName(), name));
+              ? "not a backup: its first entry is %s, not %s".formatted(found, name)
+              : "the backup is damaged: it has %s instead of %s".formatted(found, name));
     }
     return entry;
   }
 
-  private byte[] small(TarArchiveInputStream tar, String name) throws IOException {
-    TarArchiveEntry entry = next(tar, name);
-    if (entry.getSize() > BackupArchiveEntries.SMALL_ENTRY_BYTES_MAX) {
+  private byte[] small(TarReader tar, String name) throws IOException {
+    TarReader.Header entry = next(tar, name);
+    if (entry.size() > BackupArchiveEntries.SMALL_ENTRY_BYTES_MAX) {
       throw new BadBackupException(
-          "the backup is damaged: %s has %d bytes".formatted(name, entry.getSize()));
+          "the backup is damaged: %s has %d bytes".formatted(name, entry.size()));
     }
-    return tar.readAllBytes();
+    return entry.withHoles(tar.content()).readAllBytes();
   }
 
-  private Path unpack(TarArchiveInputStream tar, String name, BackupManifest.Part expected)
-      throws IOException {
-    TarArchiveEntry entry = next(tar, name);
-    if (entry.getSize() != expected.sizeBytes()) {
+  private Path unpack(TarReader tar, String name, BackupManifest.Part expected) throws IOException {
+    TarReader.Header entry = next(tar, name);
+    if (entry.size() != expected.sizeBytes()) {
       throw new BadBackupException(
           "the backup is damaged: %s has %d bytes, not %d as in %s"
-              .formatted(
-                  name, entry.getSize(), expected.sizeBytes(), BackupArchiveEntries.MANIFEST));
+              .formatted(name, entry.size(), expected.sizeBytes(), BackupArchiveEntries.MANIFEST));
     }
     requireSpace(name, expected.sizeBytes());
     Path file = work.resolve(name);
     MessageDigest digest = StreamDigester.newSha256();
+    InputStream in = entry.withHoles(tar.content());
     try (OutputStream out = Files.newOutputStream(file)) {
       byte[] buffer = new byte[BUFFER_BYTES];
-      for (int n = tar.read(buffer); n >= 0; n = tar.read(buffer)) {
+      for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
         digest.update(buffer, 0, n);
         out.write(buffer, 0, n);
       }
@@ -199,11 +200,10 @@ public final class BackupReader {
   }
 
   /** Reads up to the checksum of the compression, which checks it, and then to the end. */
-  private void requireEnd(
-      TarArchiveInputStream tar, GzipCompressorInputStream gzip, InputStream bytes)
+  private void requireEnd(TarReader tar, GzipCompressorInputStream gzip, InputStream bytes)
       throws IOException {
     reading = "its end";
-    if (tar.getNextEntry() != null) {
+    if (tar.next() != null) {
       throw new BadBackupException(
           "the backup is damaged: it has data after " + BackupArchiveEntries.SUMS);
     }
@@ -223,6 +223,7 @@ public final class BackupReader {
   private static final class Source extends FilterInputStream {
     private long count;
     private boolean ended;
+    private boolean inGzipHeader = true;
     private @Nullable IOException failure;
 
     Source(InputStream in) {
@@ -238,6 +239,10 @@ public final class BackupReader {
 
     @Override
     public int read(byte[] bytes, int offset, int length) throws IOException {
+      if (inGzipHeader && count > GZIP_HEADER_BYTES_MAX) {
+        throw new BadBackupException(
+            "not a backup: its gzip header has more than " + GZIP_HEADER_BYTES_MAX + " bytes");
+      }
       try {
         int n = in.read(bytes, offset, length);
         if (n < 0) {

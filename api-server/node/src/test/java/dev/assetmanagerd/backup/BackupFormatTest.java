@@ -3,6 +3,7 @@ package dev.assetmanagerd.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.primitives.Bytes;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.registry.RegistryDatabase;
@@ -22,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
@@ -95,17 +97,31 @@ class BackupFormatTest {
   }
 
   @Test
-  void backupsWithAFlippedBitAreRefused() {
-    // In the gzip header, the time, the compression flags and the operating system have no effect.
-    List<Integer> meaningless = List.of(4, 5, 6, 7, 8, 9);
+  void backupsWithAFlippedBitAreRefused() throws IOException {
+    byte[] archive = gunzipped(backup);
     for (int i = 0; i < backup.length; i += step(i)) {
       byte[] flipped = backup.clone();
       flipped[i] ^= 4;
-      if (!meaningless.contains(i)) {
+      if (!unpacksTo(flipped, archive)) {
         assertThatThrownBy(() -> read(flipped))
             .as("bit 2 of byte %d flipped", i)
             .isInstanceOf(BadBackupException.class);
       }
+    }
+  }
+
+  /** Some bits have no effect, such as the time in the gzip header and those that fill a byte. */
+  private static boolean unpacksTo(byte[] gzipped, byte[] archive) {
+    try {
+      return Arrays.equals(gunzipped(gzipped), archive);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static byte[] gunzipped(byte[] bytes) throws IOException {
+    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(bytes))) {
+      return in.readAllBytes();
     }
   }
 
@@ -165,9 +181,44 @@ class BackupFormatTest {
     assertThatThrownBy(() -> read(gzipped(new byte[3000]))).hasMessageStartingWith("not a backup");
     byte[] text = "x".repeat(3000).getBytes(StandardCharsets.UTF_8);
     assertThatThrownBy(() -> read(gzipped(text)))
-        .hasMessage("not a backup: it is gzipped, but not a tar archive");
+        .hasMessageStartingWith("not a backup: it is gzipped, but the file is not a tar archive");
     assertThatThrownBy(() -> read(packed(Map.of("etc/passwd", new byte[10]))))
         .hasMessage("not a backup: its first entry is \"etc/passwd\", not manifest.json");
+  }
+
+  @Test
+  void hugeHeadersAreRefusedBeforeTheyAreRead() throws IOException {
+    byte[] manifest = entries().get(BackupArchiveEntries.MANIFEST);
+    String rule = "a tar header has 4294967296 bytes; at most 1048576 are allowed";
+    for (char type : "LKxXg".toCharArray()) { // long names and links, and PAX headers
+      byte[] huge = header("huge", type, 4L << 30);
+      assertThatThrownBy(() -> read(gzipped(huge)))
+          .isInstanceOf(BadBackupException.class)
+          .hasMessage("not a backup: it is gzipped, but " + rule);
+      byte[] second =
+          Bytes.concat(
+              header(BackupArchiveEntries.MANIFEST, '0', manifest.length),
+              manifest,
+              new byte[Math.floorMod(-manifest.length, 512)],
+              huge);
+      assertThatThrownBy(() -> read(gzipped(second)))
+          .isInstanceOf(BadBackupException.class)
+          .hasMessageStartingWith("the backup is damaged in registry.db")
+          .hasMessageEndingWith(rule);
+    }
+    byte[] gzipWithName = {0x1f, (byte) 0x8b, 8, 8, 0, 0, 0, 0, 0, 0};
+    byte[] name = "x".repeat(2 << 20).getBytes(StandardCharsets.UTF_8);
+    assertThatThrownBy(() -> read(Bytes.concat(gzipWithName, name)))
+        .isInstanceOf(BadBackupException.class)
+        .hasMessage("not a backup: its gzip header has more than 1048576 bytes");
+  }
+
+  private static byte[] header(String name, char type, long size) {
+    TarArchiveEntry entry = new TarArchiveEntry(name, (byte) type);
+    entry.setSize(size);
+    byte[] block = new byte[512];
+    entry.writeEntryHeader(block);
+    return block;
   }
 
   @Test
