@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.backup.BackupDestination;
-import dev.assetmanagerd.backup.BackupManifest;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.TestNode;
@@ -34,8 +33,7 @@ class BackupInBucketTest {
     try (BackupDestination written =
         BackupSetup.openPlace(config(server, Map.of("BACKUP_LOCATION", place))).orElseThrow()) {
       location = written.location("assetmanagerd-prod-1.tar.gz");
-      written.put(
-          file, location, new BackupManifest.Part(300_000, Hashing.sha256(file).digest().hex()));
+      written.put(file, location, Hashing.sha256(file).digest(), 300_000);
     }
     assertThat(location).isEqualTo(place + "/assetmanagerd-prod-1.tar.gz");
 

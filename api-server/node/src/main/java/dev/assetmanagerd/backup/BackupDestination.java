@@ -1,55 +1,51 @@
 package dev.assetmanagerd.backup;
 
+import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
+import dev.assetmanagerd.storage.blob.NamedFiles;
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 
 /**
- * Where the cluster stores backups; all nodes see the same files. A file is identified by its
- * location, a URL below that of the place. Thread-safe. Calls block for I/O, but only for a limited
- * time: if the place does not answer, they throw {@link
- * dev.assetmanagerd.storage.blob.BlobStoreUnavailableException}.
+ * Where the cluster stores backups; all nodes see the same files. The registry identifies a file by
+ * its location, a URL. A location in another place is refused, as after a change of the
+ * configuration. Thread-safe.
  */
-public interface BackupDestination extends AutoCloseable {
+public record BackupDestination(NamedFiles files) implements AutoCloseable {
   /** Returns the location of a file with this name, whether it exists or not. */
-  String location(String name);
+  public String location(String name) {
+    return files.url() + name;
+  }
 
-  /**
-   * Checks whether the place can be used.
-   *
-   * @throws IOException if not; its message has the reason
-   */
-  void check() throws IOException;
+  public void put(Path file, String location, Sha256 digest, long sizeBytes) throws IOException {
+    files.put(file, name(location), digest, sizeBytes);
+  }
 
-  /**
-   * Returns whether a failure of {@link #check} means that the place did not answer, rather than
-   * that it is the wrong place.
-   */
-  boolean isSilence(IOException failure);
+  public InputStream open(String location) throws IOException {
+    return files.open(name(location));
+  }
 
-  /** Returns the number of calls that currently exceed their time limit. */
-  int hanging();
+  OptionalLong size(String location) throws IOException {
+    return files.size(name(location));
+  }
 
-  /** Stores a file. It is complete and durable when this returns, and invisible before. */
-  void put(Path file, String location, BackupManifest.Part part) throws IOException;
+  void delete(String location) throws IOException {
+    files.delete(name(location));
+  }
 
-  /**
-   * Opens a file; the caller closes it.
-   *
-   * @throws java.nio.file.NoSuchFileException if there is no such file
-   */
-  InputStream open(String location) throws IOException;
-
-  /** Returns the size of a file; empty if there is none. */
-  OptionalLong size(String location) throws IOException;
-
-  /**
-   * Deletes a file, and the remains of an interrupted {@link #put} of it. Succeeds if there is
-   * none.
-   */
-  void delete(String location) throws IOException;
+  private String name(String location) throws IOException {
+    String root = files.url();
+    String name = location.startsWith(root) ? location.substring(root.length()) : "";
+    if (!BlobLocationSyntax.isPlainName(name)) {
+      throw new IOException(location + " is not in the configured place for backups, " + root);
+    }
+    return name;
+  }
 
   @Override
-  void close();
+  public void close() {
+    files.close();
+  }
 }

@@ -71,7 +71,7 @@ public final class BackupFeature {
     meters.gauge(
         "assetmanager_backup_place_hanging",
         "Calls into the backup directory that exceed their time limit",
-        () -> place.map(BackupDestination::hanging).orElse(0));
+        () -> place.map(one -> one.files().hanging()).orElse(0));
 
     ExecutorService calls = node.threads(Threads.unqueued("backup-call-%d", MAX_CALLS));
     node.closeAtStop(calls::shutdownNow);

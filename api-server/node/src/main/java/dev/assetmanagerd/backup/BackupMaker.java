@@ -11,6 +11,7 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryBusyException;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Status;
@@ -249,7 +250,7 @@ final class BackupMaker {
   }
 
   private Backup makeAndVerify(BackupDestination place, long term) throws IOException {
-    place.check();
+    place.files().check();
     Backup begun =
         registry.begin(
             place.location(options.fileName("{id}")), Duration.ZERO, OptionalLong.of(term));
@@ -297,10 +298,7 @@ final class BackupMaker {
       BackupDestination place, Path file, Backup begun, StagedBackup.Written written)
       throws IOException {
     try {
-      place.put(
-          file,
-          begun.getLocation(),
-          new BackupManifest.Part(written.sizeBytes(), written.sha256()));
+      place.put(file, begun.getLocation(), new Sha256(written.sha256()), written.sizeBytes());
     } catch (IOException e) {
       if (BackupErrors.isNoSpace(e)) {
         throw BackupErrors.noSpace("for " + begun.getLocation(), e);

@@ -22,11 +22,15 @@ import dev.assetmanagerd.registry.model.AuditQuery;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
+import dev.assetmanagerd.storage.blob.NamedFiles;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.bounded.TimeLimitedDirectory;
 import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
 import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Fallbacks;
+import dev.assetmanagerd.storage.s3.S3Files;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.telemetry.Meters;
 import io.grpc.Deadline;
@@ -185,7 +189,7 @@ class BackupFeatureTest {
 
   @Test
   void backupsDamagedInTheirPlaceAreDeletedAndForgotten() throws Exception {
-    Parts parts = parts(new FlippingPlace(directory(kept)), "");
+    Parts parts = parts(new BackupDestination(new FlippingPlace(directory(kept))), "");
     assertThatThrownBy(() -> parts.maker.makeIn(parts.place, leading()))
         .isInstanceOf(StatusRuntimeException.class)
         .hasMessageContaining("the backup is damaged");
@@ -273,19 +277,19 @@ class BackupFeatureTest {
           task.run();
           making.set(false);
         };
-    BackupDestination whole = directory(kept);
-    BackupDestination broken =
-        (BackupDestination)
+    NamedFiles whole = directory(kept).files();
+    NamedFiles broken =
+        (NamedFiles)
             Proxy.newProxyInstance(
-                BackupDestination.class.getClassLoader(),
-                new Class<?>[] {BackupDestination.class},
+                NamedFiles.class.getClassLoader(),
+                new Class<?>[] {NamedFiles.class},
                 (proxy, method, arguments) -> {
                   if (making.get()) {
                     throw new NoClassDefFoundError("a/class/of/ours");
                   }
                   return method.invoke(whole, arguments);
                 });
-    Parts parts = parts(broken, "");
+    Parts parts = parts(new BackupDestination(broken), "");
     runJobs(parts);
     assertThat(context.metric("assetmanager_backup_failures")).isOne();
     runJobs(parts);
@@ -353,15 +357,17 @@ class BackupFeatureTest {
   void filesOfBackupsThatTheNextLeaderHasDroppedAreDeleted() throws Exception {
     BackupCatalog registry = new BackupCatalog(new TestContext(node).node.registry(), "");
     BackupDestination late =
-        new ForwardingPlace(directory(kept)) {
-          @Override
-          public void put(Path file, String location, BackupManifest.Part part) throws IOException {
-            String id = known().get(0).getId();
-            registry.forget(id, false);
-            registry.forget(id, true);
-            super.put(file, location, part);
-          }
-        };
+        new BackupDestination(
+            new ForwardingPlace(directory(kept)) {
+              @Override
+              public void put(Path file, String name, Sha256 digest, long sizeBytes)
+                  throws IOException {
+                String id = known().get(0).getId();
+                registry.forget(id, false);
+                registry.forget(id, true);
+                super.put(file, name, digest, sizeBytes);
+              }
+            });
     Parts parts = parts(late, "");
     assertThatThrownBy(() -> parts.maker.makeIn(late, leading()))
         .isInstanceOf(StatusRuntimeException.class)
@@ -372,12 +378,14 @@ class BackupFeatureTest {
   @Test
   void errorsNameTheFullFileSystem() throws Exception {
     BackupDestination full =
-        new ForwardingPlace(directory(kept)) {
-          @Override
-          public void put(Path file, String location, BackupManifest.Part part) throws IOException {
-            Files.write(Path.of("/dev/full"), Files.readAllBytes(file));
-          }
-        };
+        new BackupDestination(
+            new ForwardingPlace(directory(kept)) {
+              @Override
+              public void put(Path file, String name, Sha256 digest, long sizeBytes)
+                  throws IOException {
+                Files.write(Path.of("/dev/full"), Files.readAllBytes(file));
+              }
+            });
     Parts parts = parts(full, "");
     assertThatThrownBy(() -> parts.maker.makeIn(full, leading()))
         .isInstanceOf(StatusRuntimeException.class)
@@ -391,7 +399,7 @@ class BackupFeatureTest {
     SilentPlace silent = new SilentPlace(good.place);
     ExecutorService maker = Executors.newSingleThreadExecutor();
     makers = maker;
-    Parts parts = parts(silent, "");
+    Parts parts = parts(new BackupDestination(silent), "");
     ahead.set(3600);
     try {
       runJobs(parts);
@@ -435,26 +443,27 @@ class BackupFeatureTest {
   @Test
   void backupsCanBeStoredInABucket() throws Exception {
     S3Server server = S3Server.shared();
-    try (S3BackupDestination place =
-        new S3BackupDestination(
-            new S3Options(
-                server.newBucket(),
-                "us-east-1",
-                Optional.of(server.endpoint()),
-                true,
-                "backups/of/this/",
-                new S3Credentials.Key("key", "secret"),
-                S3Checksums.WHEN_SUPPORTED,
-                true,
-                S3Options.MIN_PART_BYTES,
-                2,
-                Duration.ofSeconds(20),
-                10_000_000,
-                root.resolve("spool"),
-                "n1",
-                S3Encryption.OF_BUCKET,
-                S3Fallbacks.ALL,
-                Optional.empty()))) {
+    try (BackupDestination place =
+        new BackupDestination(
+            new S3Files(
+                new S3Options(
+                    server.newBucket(),
+                    "us-east-1",
+                    Optional.of(server.endpoint()),
+                    true,
+                    "backups/of/this/",
+                    new S3Credentials.Key("key", "secret"),
+                    S3Checksums.WHEN_SUPPORTED,
+                    true,
+                    S3Options.MIN_PART_BYTES,
+                    2,
+                    Duration.ofSeconds(20),
+                    10_000_000,
+                    root.resolve("spool"),
+                    "n1",
+                    S3Encryption.OF_BUCKET,
+                    S3Fallbacks.ALL,
+                    Optional.empty())))) {
       Parts parts = parts(place, "");
       Backup made = parts.maker.makeIn(place, leading());
       assertThat(made.getLocation()).startsWith("s3://").endsWith(made.getId() + ".tar.gz");
@@ -474,16 +483,16 @@ class BackupFeatureTest {
   }
 
   /** A place that passes all calls on to another one. */
-  private static class ForwardingPlace implements BackupDestination {
-    private final BackupDestination place;
+  private static class ForwardingPlace implements NamedFiles {
+    private final NamedFiles place;
 
     ForwardingPlace(BackupDestination place) {
-      this.place = place;
+      this.place = place.files();
     }
 
     @Override
-    public String location(String name) {
-      return place.location(name);
+    public String url() {
+      return place.url();
     }
 
     @Override
@@ -502,23 +511,23 @@ class BackupFeatureTest {
     }
 
     @Override
-    public void put(Path file, String location, BackupManifest.Part part) throws IOException {
-      place.put(file, location, part);
+    public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
+      place.put(file, name, digest, sizeBytes);
     }
 
     @Override
-    public InputStream open(String location) throws IOException {
-      return place.open(location);
+    public InputStream open(String name) throws IOException {
+      return place.open(name);
     }
 
     @Override
-    public OptionalLong size(String location) throws IOException {
-      return place.size(location);
+    public OptionalLong size(String name) throws IOException {
+      return place.size(name);
     }
 
     @Override
-    public void delete(String location) throws IOException {
-      place.delete(location);
+    public void delete(String name) throws IOException {
+      place.delete(name);
     }
 
     @Override
@@ -534,13 +543,13 @@ class BackupFeatureTest {
     }
 
     @Override
-    public void put(Path file, String location, BackupManifest.Part part) throws IOException {
-      super.put(file, location, part);
+    public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
+      super.put(file, name, digest, sizeBytes);
       try (RandomAccessFile stored =
-          new RandomAccessFile(location.substring("file://".length()), "rw")) {
-        stored.seek(part.sizeBytes() / 2);
+          new RandomAccessFile(url().substring("file://".length()) + name, "rw")) {
+        stored.seek(sizeBytes / 2);
         int b = stored.read();
-        stored.seek(part.sizeBytes() / 2);
+        stored.seek(sizeBytes / 2);
         stored.write(b ^ 1);
       }
     }
@@ -556,26 +565,26 @@ class BackupFeatureTest {
     }
 
     @Override
-    public void put(Path file, String location, BackupManifest.Part part) throws IOException {
+    public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
       asked.countDown();
       try {
         assertThat(answers.await(60, TimeUnit.SECONDS)).isTrue();
       } catch (InterruptedException e) {
         throw new IOException(e);
       }
-      super.put(file, location, part);
+      super.put(file, name, digest, sizeBytes);
     }
 
     @Override
-    public void delete(String location) throws IOException {
+    public void delete(String name) throws IOException {
       requireAnswer();
-      super.delete(location);
+      super.delete(name);
     }
 
     @Override
-    public OptionalLong size(String location) throws IOException {
+    public OptionalLong size(String name) throws IOException {
       requireAnswer();
-      return super.size(location);
+      return super.size(name);
     }
 
     private void requireAnswer() throws IOException {
@@ -641,9 +650,10 @@ class BackupFeatureTest {
     return new Parts(place, registry, maker, retention, scheduled);
   }
 
-  private static DirectoryBackupDestination directory(Path path) {
-    return new DirectoryBackupDestination(
-        path, new TimeLimitedIoRunner("backups", 4, Duration.ofSeconds(20), System::nanoTime));
+  private static BackupDestination directory(Path path) {
+    return new BackupDestination(
+        new TimeLimitedDirectory(
+            path, new TimeLimitedIoRunner("backups", 4, Duration.ofSeconds(20), System::nanoTime)));
   }
 
   private List<Backup> known() {

@@ -36,9 +36,14 @@ public final class BlobLocationSyntax {
     return id;
   }
 
+  /** Whether the name has only letters, digits, dots, dashes and underscores, and is not hidden. */
+  public static boolean isPlainName(String name) {
+    return PLAIN_NAME.matcher(name).matches();
+  }
+
   /** Checks the name of a file that is not a blob. */
   public static String requirePlainName(String name) {
-    if (!PLAIN_NAME.matcher(name).matches()) {
+    if (!isPlainName(name)) {
       throw new IllegalArgumentException(
           "\""
               + name

@@ -3,7 +3,8 @@ package dev.assetmanagerd.storage.bounded;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
-import dev.assetmanagerd.storage.file.IoRunner;
+import dev.assetmanagerd.storage.blob.NamedFiles;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.stream.SparseFileWriter;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,30 +24,38 @@ import java.util.OptionalLong;
  *
  * <p>A call that hangs may take effect later. That does no harm if each name is used only once: a
  * file whose {@link #put} timed out is deleted again.
- *
- * <p>Thread-safe; blocks for I/O.
  */
-public final class TimeLimitedDirectory {
+public final class TimeLimitedDirectory implements NamedFiles {
   private static final int BUFFER_BYTES = 256 * 1024;
 
   private final Path directory;
-  private final IoRunner steps;
+  private final TimeLimitedIoRunner steps;
 
   /**
-   * @param directory must exist before it is used
-   * @param steps runs all file system calls; the caller closes it
+   * @param directory absolute; must exist before it is used
+   * @param steps runs all file system calls; closed with this
    */
-  public TimeLimitedDirectory(Path directory, IoRunner steps) {
+  public TimeLimitedDirectory(Path directory, TimeLimitedIoRunner steps) {
     this.directory = directory;
     this.steps = steps;
   }
 
-  /**
-   * Checks that files can be put into the directory.
-   *
-   * @throws BlobStoreUnavailableException if the file system does not answer
-   * @throws IOException if there is no such directory, or it is not writable
-   */
+  @Override
+  public String url() {
+    return "file://" + (directory.getNameCount() == 0 ? "" : directory) + "/";
+  }
+
+  @Override
+  public boolean isSilence(IOException failure) {
+    return failure instanceof BlobStoreUnavailableException;
+  }
+
+  @Override
+  public int hanging() {
+    return steps.hanging();
+  }
+
+  @Override
   public void check() throws IOException {
     steps.runAction("check the directory", this::requireWritable);
   }
@@ -60,14 +69,8 @@ public final class TimeLimitedDirectory {
     }
   }
 
-  /**
-   * Copies a file into the directory. The file must not change meanwhile. The copy becomes visible
-   * when it is complete, and is durable when this returns.
-   *
-   * @param file on a local disk
-   * @param name of letters, digits, dots, dashes and underscores; never used before
-   */
-  public void put(Path file, String name) throws IOException {
+  @Override
+  public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
     Path target = target(name);
     Path partial = partial(target);
     steps.runAction(
@@ -113,11 +116,7 @@ public final class TimeLimitedDirectory {
     var unused = copy.finish();
   }
 
-  /**
-   * Opens a file for reading. The caller closes it.
-   *
-   * @throws java.nio.file.NoSuchFileException if there is none
-   */
+  @Override
   public InputStream open(String name) throws IOException {
     Path file = target(name);
     return Channels.newInputStream(
@@ -125,7 +124,7 @@ public final class TimeLimitedDirectory {
             steps, offset -> FileChannel.open(file, StandardOpenOption.READ).position(offset), 0));
   }
 
-  /** Returns a file's size; empty if it does not exist. Throws if its existence is unknown. */
+  @Override
   public OptionalLong size(String name) throws IOException {
     Path file = target(name);
     return steps.run(
@@ -133,7 +132,7 @@ public final class TimeLimitedDirectory {
         () -> Files.notExists(file) ? OptionalLong.empty() : OptionalLong.of(Files.size(file)));
   }
 
-  /** Deletes a file, if it exists, and what an interrupted {@link #put} of it has left. */
+  @Override
   public void delete(String name) throws IOException {
     Path file = target(name);
     steps.runAction(
@@ -144,6 +143,11 @@ public final class TimeLimitedDirectory {
           Files.deleteIfExists(file);
           DurableFiles.syncDirectory(directory);
         });
+  }
+
+  @Override
+  public void close() {
+    steps.close();
   }
 
   private Path target(String name) {

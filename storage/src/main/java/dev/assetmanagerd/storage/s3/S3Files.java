@@ -1,9 +1,11 @@
 package dev.assetmanagerd.storage.s3;
 
 import dev.assetmanagerd.storage.blob.BlobLocationSyntax;
+import dev.assetmanagerd.storage.blob.NamedFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import java.io.IOException;
-import java.nio.channels.ReadableByteChannel;
+import java.io.InputStream;
+import java.nio.channels.Channels;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 
@@ -11,9 +13,9 @@ import java.util.OptionalLong;
  * Keeps named files as objects under a prefix. They are not blobs; blobs must not use the same
  * prefix.
  *
- * <p>Throws the exceptions of {@link S3BlobStore}. Thread-safe; blocks for I/O. Close it after use.
+ * <p>Throws the exceptions of {@link S3BlobStore}.
  */
-public final class S3Files implements AutoCloseable {
+public final class S3Files implements NamedFiles {
   private final S3Resources resources;
   private final S3Calls calls;
   private final S3Objects objects;
@@ -29,29 +31,28 @@ public final class S3Files implements AutoCloseable {
     this.objects = new S3Objects(calls);
   }
 
-  /**
-   * Checks that the bucket exists and can be accessed.
-   *
-   * @throws dev.assetmanagerd.storage.blob.BlobStoreUnavailableException if not
-   */
-  public void checkBucket() throws IOException {
+  @Override
+  public String url() {
+    return "s3://" + calls.options().bucket() + "/" + calls.options().prefix();
+  }
+
+  @Override
+  public int hanging() {
+    return 0; // requests never exceed their time limit
+  }
+
+  @Override
+  public void check() throws IOException {
     var unused = objects.headBucket();
   }
 
-  /**
-   * Returns whether a failure may be temporary, because the server did not answer or was
-   * overloaded. Other failures last: the bucket is missing, or access is denied.
-   */
-  public static boolean isSilence(IOException failure) {
+  @Override
+  public boolean isSilence(IOException failure) {
     return S3Errors.isSilence(failure);
   }
 
-  /**
-   * Stores a file, which must not change meanwhile. Checks the digest that the store reports
-   * afterwards.
-   *
-   * @param name of letters, digits, dots, dashes and underscores
-   */
+  /** Checks the digest that the store reports afterwards. */
+  @Override
   public void put(Path file, String name, Sha256 digest, long sizeBytes) throws IOException {
     S3Upload.Source source = new S3Upload.Source(file, digest, sizeBytes);
     S3FallbackAttempts.run(
@@ -79,16 +80,12 @@ public final class S3Files implements AutoCloseable {
         });
   }
 
-  /**
-   * Opens a file for reading. The caller closes the channel.
-   *
-   * @throws java.nio.file.NoSuchFileException if there is none
-   */
-  public ReadableByteChannel open(String name) throws IOException {
-    return S3ObjectChannel.open(calls, key(name), 0, -1);
+  @Override
+  public InputStream open(String name) throws IOException {
+    return Channels.newInputStream(S3ObjectChannel.open(calls, key(name), 0, -1));
   }
 
-  /** Returns the size of a file; empty if there is none. */
+  @Override
   public OptionalLong size(String name) throws IOException {
     return objects
         .head(key(name))
@@ -96,7 +93,7 @@ public final class S3Files implements AutoCloseable {
         .orElse(OptionalLong.empty());
   }
 
-  /** Deletes a file, if it exists. */
+  @Override
   public void delete(String name) throws IOException {
     objects.delete(key(name));
   }

@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.storage.blob.NamedFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -46,7 +48,7 @@ class TimeLimitedDirectoryTest {
   void fileIsCompleteUntilDeleted() throws Exception {
     TimeLimitedDirectory directory = new TimeLimitedDirectory(temp, steps);
     byte[] content = content(3_000_001);
-    directory.put(file(content), "x.tar.gz");
+    put(directory, file(content), "x.tar.gz");
     assertThat(directory.size("x.tar.gz")).hasValue(content.length);
     try (InputStream in = directory.open("x.tar.gz")) {
       assertThat(in.readAllBytes()).isEqualTo(content);
@@ -69,7 +71,7 @@ class TimeLimitedDirectoryTest {
         };
     DurableFiles.WATCHERS.add(failing);
     try {
-      assertThatThrownBy(() -> new TimeLimitedDirectory(temp, steps).put(source, "x"))
+      assertThatThrownBy(() -> put(new TimeLimitedDirectory(temp, steps), source, "x"))
           .hasMessage("the sync fails");
     } finally {
       DurableFiles.WATCHERS.remove(failing);
@@ -82,7 +84,7 @@ class TimeLimitedDirectoryTest {
   void missingDirectoryIsAnError() {
     TimeLimitedDirectory missing = new TimeLimitedDirectory(temp.resolve("missing"), steps);
     assertThatThrownBy(missing::check).isInstanceOf(NotDirectoryException.class);
-    assertThatThrownBy(() -> missing.put(file(content(1)), "x"))
+    assertThatThrownBy(() -> put(missing, file(content(1)), "x"))
         .isInstanceOf(NotDirectoryException.class);
     assertThatThrownBy(() -> missing.delete("x")).isInstanceOf(NotDirectoryException.class);
     assertThatThrownBy(() -> missing.size("../x")).isInstanceOf(IllegalArgumentException.class);
@@ -107,10 +109,10 @@ class TimeLimitedDirectoryTest {
     try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
       TimeLimitedDirectory directory = new TimeLimitedDirectory(disk.directory(), steps);
       Path file = file(content(1_000_000));
-      directory.put(file, "kept");
+      put(directory, file, "kept");
       disk.freeze();
       try {
-        assertThatThrownBy(() -> directory.put(file, "new"))
+        assertThatThrownBy(() -> put(directory, file, "new"))
             .isInstanceOf(StoreHangsException.class);
         assertThatThrownBy(() -> directory.delete("kept")).isInstanceOf(StoreHangsException.class);
       } finally {
@@ -121,7 +123,7 @@ class TimeLimitedDirectoryTest {
           .untilAsserted(
               () -> assertThat(names(disk.directory())).as("left").doesNotContain("new", "kept"));
       await().atMost(SOON).until(() -> steps.running() == 0);
-      directory.put(file, "again");
+      put(directory, file, "again");
       assertThat(names(disk.directory())).containsExactly("again");
     }
   }
@@ -132,6 +134,10 @@ class TimeLimitedDirectoryTest {
 
     assertThatThrownBy(() -> new TimeLimitedDirectory(temp, steps).size("x.tar.gz"))
         .isInstanceOf(IOException.class);
+  }
+
+  private static void put(NamedFiles files, Path file, String name) throws IOException {
+    files.put(file, name, Hashing.sha256(file).digest(), Files.size(file));
   }
 
   private Path file(byte[] content) throws Exception {

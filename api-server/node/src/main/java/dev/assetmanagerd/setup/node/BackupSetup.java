@@ -3,8 +3,6 @@ package dev.assetmanagerd.setup.node;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.backup.BackupBlobCheck;
 import dev.assetmanagerd.backup.BackupDestination;
-import dev.assetmanagerd.backup.DirectoryBackupDestination;
-import dev.assetmanagerd.backup.S3BackupDestination;
 import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.BackupOptions;
@@ -12,7 +10,10 @@ import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.recovery.StoredBackupName;
 import dev.assetmanagerd.setup.StartException;
+import dev.assetmanagerd.storage.blob.NamedFiles;
+import dev.assetmanagerd.storage.bounded.TimeLimitedDirectory;
 import dev.assetmanagerd.storage.bounded.TimeLimitedIoRunner;
+import dev.assetmanagerd.storage.s3.S3Files;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -46,7 +47,7 @@ public final class BackupSetup {
     }
     BackupDestination place = place(config, where.get());
     try {
-      check(place, where.get());
+      check(place.files(), where.get());
     } catch (StartException e) {
       place.close();
       throw e;
@@ -59,7 +60,7 @@ public final class BackupSetup {
    * needed. A location that does not answer only causes an error in the log: the cluster must be
    * able to start without it.
    */
-  private static void check(BackupDestination place, BackupLocation where) throws StartException {
+  private static void check(NamedFiles place, BackupLocation where) throws StartException {
     try {
       place.check();
     } catch (IOException e) {
@@ -78,21 +79,23 @@ public final class BackupSetup {
   }
 
   private static BackupDestination place(NodeConfig config, BackupLocation where) {
-    return where
-        .directory()
-        .<BackupDestination>map(
-            directory ->
-                new DirectoryBackupDestination(
-                    directory,
-                    new TimeLimitedIoRunner(
-                        "backup directory " + directory,
-                        PLACE_THREADS,
-                        config.storage().timeout(),
-                        System::nanoTime)))
-        .orElseGet(
-            () ->
-                new S3BackupDestination(
-                    BlobStores.options(config, where.bucket().orElseThrow(), where.key())));
+    NamedFiles files =
+        where
+            .directory()
+            .<NamedFiles>map(
+                directory ->
+                    new TimeLimitedDirectory(
+                        directory,
+                        new TimeLimitedIoRunner(
+                            "backup directory " + directory,
+                            PLACE_THREADS,
+                            config.storage().timeout(),
+                            System::nanoTime)))
+            .orElseGet(
+                () ->
+                    new S3Files(
+                        BlobStores.options(config, where.bucket().orElseThrow(), where.key())));
+    return new BackupDestination(files);
   }
 
   /**
@@ -190,11 +193,11 @@ public final class BackupSetup {
     if (slash < 0) {
       throw new IOException(location + " has no prefix: backups are at s3://BUCKET/PREFIX/NAME");
     }
-    BackupDestination place =
-        new S3BackupDestination(
+    NamedFiles files =
+        new S3Files(
             BlobStores.options(
                 config, where.bucket().orElseThrow(), where.key().substring(0, slash)));
-    return openAndOwn(place, location);
+    return openAndOwn(new BackupDestination(files), location);
   }
 
   /** Closing the stream closes the place. */
