@@ -2,7 +2,6 @@ package dev.assetmanagerd.packing;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
@@ -23,13 +22,9 @@ import dev.assetmanagerd.storage.stream.StreamDigester;
 import dev.assetmanagerd.transfer.v1.FindBaseRequest;
 import dev.assetmanagerd.transfer.v1.FindBaseResponse;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
-import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
-import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
-import io.grpc.stub.BlockingClientCall;
-import io.grpc.stub.ClientCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +33,6 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,62 +86,40 @@ public final class SetUpload {
    * @param seen gets all bytes that are read
    */
   public Asset send(Channel channel, ByteSink seen) throws IOException {
-    var call = ClientCalls.blockingClientStreamingCall(channel, method, CallOptions.DEFAULT);
-    try {
-      boolean open = call.write(UploadSetRequest.newBuilder().setSet(request).build());
+    try (var stream = new UploadStream<>(channel, method)) {
+      stream.send(UploadSetRequest.newBuilder().setSet(request).build());
       for (NewFile file : files) {
-        open = open && sendFile(channel, call, file, seen);
+        if (stream.isOpen()) {
+          sendFile(channel, stream, file, seen);
+        }
       }
-      return finish(call, open);
-    } catch (StatusException e) {
-      StatusRuntimeException error = e.getStatus().asRuntimeException(e.getTrailers());
+      return stream.finish().getAsset();
+    } catch (StatusRuntimeException e) {
       if (plain
           || !EnumSet.of(
                   ErrorReason.PACKING_REFUSED,
                   ErrorReason.BASE_UNREADABLE,
                   ErrorReason.CHECKSUM_MISMATCH)
-              .contains(ErrorReason.of(error))) {
-        throw error;
+              .contains(ErrorReason.of(e))) {
+        throw e;
       }
       plain = true;
       return send(channel, seen);
-    } catch (InterruptedException e) {
-      throw Await.interrupted("for a node", e);
-    } finally {
-      call.cancel("the upload has ended", null);
     }
   }
 
   /** Blocks until the set is durable, whose new files are in the bucket already. */
   public Asset register(Channel channel, StoredPacks stored) throws IOException {
-    var call = ClientCalls.blockingClientStreamingCall(channel, method, CallOptions.DEFAULT);
-    try {
-      return finish(
-          call,
-          call.write(UploadSetRequest.newBuilder().setSet(request).build())
-              && call.write(UploadSetRequest.newBuilder().setStored(stored).build()));
-    } catch (StatusException e) {
-      throw e.getStatus().asRuntimeException(e.getTrailers());
-    } catch (InterruptedException e) {
-      throw Await.interrupted("for a node", e);
-    } finally {
-      call.cancel("the upload has ended", null);
+    try (var stream = new UploadStream<>(channel, method)) {
+      stream.send(UploadSetRequest.newBuilder().setSet(request).build());
+      stream.send(UploadSetRequest.newBuilder().setStored(stored).build());
+      return stream.finish().getAsset();
     }
   }
 
-  private static Asset finish(BlockingClientCall<?, CreateSetResponse> call, boolean open)
-      throws StatusException, InterruptedException {
-    if (open) {
-      call.halfClose();
-    }
-    Asset set = Objects.requireNonNull(call.read()).getAsset();
-    var unused = call.hasNext(); // lets the call end
-    return set;
-  }
-
-  private boolean sendFile(
-      Channel channel, BlockingClientCall<UploadSetRequest, ?> call, NewFile file, ByteSink seen)
-      throws IOException, StatusException, InterruptedException {
+  private void sendFile(
+      Channel channel, UploadStream<UploadSetRequest, ?> stream, NewFile file, ByteSink seen)
+      throws IOException {
     FileVersion before = FileVersion.of(file.path());
     long size = Files.size(file.path());
     StreamDigester digests =
@@ -165,22 +137,11 @@ public final class SetUpload {
               ChunkPacker.CHUNK_BYTES,
               base == null ? ChunkPacker.Sources.NONE : base,
               counts);
-      PackedChunk chunk;
-      while ((chunk = packer.next(seen.andThen(digests))) != null) {
-        // A channel that retries keeps its messages, and the packer reuses its buffer.
-        ByteString data = ByteString.copyFrom(chunk.getData().asReadOnlyByteBuffer());
-        UploadSetRequest.Builder message =
-            chunk.getRunsCount() == 0
-                ? UploadSetRequest.newBuilder().setChunk(data)
-                : UploadSetRequest.newBuilder()
-                    .setPacked(
-                        chunk.toBuilder()
-                            .setData(data)
-                            .setBaseId(base == null ? "" : file.baseId()));
-        if (!call.write(message.build())) {
-          return false;
-        }
-      }
+      String baseId = base == null ? "" : file.baseId();
+      stream.sendChunks(packer, seen.andThen(digests), chunk -> message(chunk, baseId));
+    }
+    if (!stream.isOpen()) {
+      return;
     }
     file.check().run(file.path());
     if (size != Files.size(file.path()) || !before.equals(FileVersion.of(file.path()))) {
@@ -191,10 +152,19 @@ public final class SetUpload {
     }
     StreamDigester.Result found = digests.finish();
     sparseDigests.put(file.path(), found.sparse());
-    return call.write(
+    stream.send(
         UploadSetRequest.newBuilder()
             .setEndDigest(found.sparse().isEmpty() ? found.sha256() : found.sparse())
             .build());
+  }
+
+  private static UploadSetRequest message(PackedChunk chunk, String baseId) {
+    // A channel that retries keeps its messages, and the packer reuses its buffer.
+    ByteString data = ByteString.copyFrom(chunk.getData().asReadOnlyByteBuffer());
+    var message = UploadSetRequest.newBuilder();
+    return chunk.getRunsCount() == 0
+        ? message.setChunk(data).build()
+        : message.setPacked(chunk.toBuilder().setData(data).setBaseId(baseId)).build();
   }
 
   private static @Nullable BaseBlockMatcher baseOf(Channel channel, NewFile file) {

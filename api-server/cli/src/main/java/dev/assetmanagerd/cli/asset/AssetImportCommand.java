@@ -259,16 +259,12 @@ final class AssetImportCommand extends AbstractPullCommand {
       while (!packing.ask(client, "", file)) {
         file = UploadSourceFile.read(path, true);
       }
+      FileUploadStream stream = new FileUploadStream(file, packing, CHUNK_BYTES, shown);
+      UploadAssetMetadata sized = metadata.setSizeBytes(file.before().size()).build();
       while (true) {
         try {
           return client.changeOnce(
-              UUID.randomUUID().toString(),
-              UploadCommand.stream(
-                  file,
-                  metadata.setSizeBytes(file.before().size()).build(),
-                  packing,
-                  shown,
-                  CHUNK_BYTES));
+              UUID.randomUUID().toString(), node -> stream.upload(node, sized));
         } catch (CallFailedException e) {
           if (!packing.fallBack(e)) {
             throw e;

@@ -3,15 +3,10 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.cli.base.OutputFile;
-import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.transfer.v1.SentParts;
-import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import dev.assetmanagerd.transfer.v1.Upload;
-import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
-import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
-import dev.assetmanagerd.transfer.v1.WriteUploadResponse;
 import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -32,38 +27,26 @@ final class ResumableUpload {
 
   private final NodeClient client;
   private final UploadCalls calls;
-  private final UploadSourceFile file;
-  private final UploadPacking packing;
+  private final FileUploadStream stream;
   private final Path state;
-  private final int chunkBytes;
-  private final TransferProgress progress;
 
   /**
    * @param state file that holds the id of the upload until it is complete
    */
-  ResumableUpload(
-      NodeClient client,
-      UploadSourceFile file,
-      UploadPacking packing,
-      Path state,
-      int chunkBytes,
-      TransferProgress progress) {
+  ResumableUpload(NodeClient client, FileUploadStream stream, Path state) {
     this.client = client;
     this.calls = new UploadCalls(client);
-    this.file = file;
-    this.packing = packing;
+    this.stream = stream;
     this.state = state;
-    this.chunkBytes = chunkBytes;
-    this.progress = progress;
   }
 
   Asset upload(UploadAssetMetadata metadata) throws IOException {
-    String id = open(metadata, file.digest());
+    String id = open(metadata, stream.file().digest());
     // May be repeated at the next node, because bytes are written at an offset.
     Asset asset =
         calls.finish(
             id,
-            file,
+            stream.file(),
             () -> {
               Upload unused = client.changeOnce(channel -> writeRest(channel, id));
               return SentParts.getDefaultInstance();
@@ -153,7 +136,7 @@ final class ResumableUpload {
     while (upload.getAssetId().isEmpty()
         && upload.getOffset() < upload.getMetadata().getSizeBytes()) {
       try {
-        return write(channel, upload);
+        return stream.resume(channel, upload);
       } catch (StatusRuntimeException e) {
         Status.Code code = e.getStatus().getCode();
         if (code != Status.Code.FAILED_PRECONDITION && code != Status.Code.NOT_FOUND) {
@@ -168,25 +151,5 @@ final class ResumableUpload {
       }
     }
     return upload;
-  }
-
-  private Upload write(Channel channel, Upload upload) {
-    WriteUploadHeader header =
-        WriteUploadHeader.newBuilder()
-            .setUploadId(upload.getId())
-            .setOffset(upload.getOffset())
-            .build();
-    FileUploadStream.Source<WriteUploadRequest> source =
-        new FileUploadStream.Source<>(
-            file,
-            packing,
-            upload.getOffset(),
-            WriteUploadRequest.newBuilder().setHeader(header).build(),
-            bytes -> WriteUploadRequest.newBuilder().setChunk(bytes).build(),
-            chunk -> WriteUploadRequest.newBuilder().setPacked(chunk).build(),
-            chunkBytes);
-    WriteUploadResponse response =
-        FileUploadStream.send(source, progress, TransferServiceGrpc.newStub(channel)::writeUpload);
-    return response.getUpload();
   }
 }

@@ -2,9 +2,7 @@ package dev.assetmanagerd.cli.asset;
 
 import com.google.protobuf.Struct;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
-import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.cli.base.BulkCommand;
 import dev.assetmanagerd.cli.base.JsonStructs;
@@ -15,7 +13,6 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.packing.Decompression;
-import io.grpc.Channel;
 import io.grpc.Status;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -26,7 +23,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -192,16 +188,15 @@ final class UploadCommand extends BulkCommand {
       UploadPacking packing,
       TransferProgress shown)
       throws IOException {
+    FileUploadStream stream = new FileUploadStream(source, packing, (int) chunkBytes, shown);
     while (true) {
       try {
         if (resumable) {
-          return new ResumableUpload(
-                  client, source, packing, state(source.path()), (int) chunkBytes, shown)
-              .upload(metadata);
+          return new ResumableUpload(client, stream, state(source.path())).upload(metadata);
         }
         return direct && packing.baseId().isEmpty()
             ? new DirectUpload(client).upload(metadata, source, shown)
-            : change(client, stream(source, metadata, packing, shown, (int) chunkBytes)).getAsset();
+            : change(client, channel -> stream.upload(channel, metadata)).getAsset();
       } catch (CallFailedException e) {
         boolean mismatch = e.reason() == ErrorReason.CHECKSUM_MISMATCH;
         // The node refuses a file that has grown before the stream ends.
@@ -273,28 +268,5 @@ final class UploadCommand extends BulkCommand {
         .setId(asset.id)
         .setSignature(asset.signature())
         .addAllMoreSignatures(asset.moreSignatures());
-  }
-
-  /** A call that uploads in one stream to one node. The next node gets the whole file again. */
-  static Function<Channel, UploadAssetResponse> stream(
-      UploadSourceFile uploaded,
-      UploadAssetMetadata metadata,
-      UploadPacking packing,
-      TransferProgress shown,
-      int chunkBytes) {
-    FileUploadStream.Source<UploadAssetRequest> source =
-        new FileUploadStream.Source<>(
-            uploaded,
-            packing,
-            0,
-            UploadAssetRequest.newBuilder().setMetadata(metadata).build(),
-            bytes -> UploadAssetRequest.newBuilder().setChunk(bytes).build(),
-            chunk -> UploadAssetRequest.newBuilder().setPacked(chunk).build(),
-            chunkBytes);
-    return channel ->
-        FileUploadStream.send(
-            source,
-            shown,
-            AssetManagerServiceGrpc.newStub(uploaded.announcedOn(channel))::uploadAsset);
   }
 }
