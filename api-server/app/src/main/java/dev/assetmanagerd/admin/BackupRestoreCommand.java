@@ -120,9 +120,9 @@ final class BackupRestoreCommand implements Callable<Integer> {
 
   private void restore(NodeConfig config) throws IOException, Refusal {
     try (InputStream in = BackupSetup.open(config, location);
-        BackupRestore restore = BackupRestore.begin(config.cluster().dataDirectory(), in)) {
+        BackupRestore restore = BackupRestore.begin(config.dataDirectory(), in)) {
       BackupManifest manifest = restore.backup().manifest();
-      String clusterId = config.cluster().clusterId();
+      String clusterId = config.clusterId();
       if (!manifest.clusterId().equals(clusterId) && !otherCluster) {
         throw new Refusal(
             ExitCodes.CONFLICT,
@@ -136,14 +136,12 @@ final class BackupRestoreCommand implements Callable<Integer> {
       if (dryRun) {
         out().println("nothing was changed");
       } else {
-        restore.finish(clusterId, config.cluster().nodeId());
+        restore.finish(clusterId, config.nodeId());
         out()
             .println(
                 "%s is restored for node %s, lineage %s; start it when all members are restored"
                     .formatted(
-                        config.cluster().dataDirectory(),
-                        config.cluster().nodeId(),
-                        restore.backup().lineage()));
+                        config.dataDirectory(), config.nodeId(), restore.backup().lineage()));
       }
       out().flush();
     }

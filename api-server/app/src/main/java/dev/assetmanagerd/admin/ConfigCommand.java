@@ -8,6 +8,7 @@ import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.config.TlsOptions;
 import dev.assetmanagerd.setup.AccessControlSetup;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.setup.TlsSetup;
@@ -68,10 +69,10 @@ final class ConfigCommand implements Runnable {
           AgentConfig.isIn(environment)
               ? AgentConfig.read(environment).common()
               : NodeConfig.read(environment);
-      if (config.security().mode() == TlsMode.DISABLED) {
+      if (config.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED) {
         TlsSetup.checkPlainText(config);
       }
-      new AccessControlSetup(config.security().access(), Optional.empty(), new Scheduler()).close();
+      new AccessControlSetup(config, Optional.empty(), new Scheduler()).close();
       var unused = SignaturePolicyLoader.check(config);
       out().println("the configuration is valid");
       out().flush();

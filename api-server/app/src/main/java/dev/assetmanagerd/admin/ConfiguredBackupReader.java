@@ -89,7 +89,7 @@ final class ConfiguredBackupReader {
   /** Without the node's variables, the default directory would lack every blob. */
   private static NodeConfig withStore() throws IOException {
     NodeConfig config = configured();
-    Optional<Path> root = config.storage().root();
+    Optional<Path> root = config.storeRoot();
     if (root.isPresent() && Files.notExists(root.get())) {
       throw new IOException(
           "--blobs needs the node's environment variables to find the store, such as %s and %s; there is no directory %s. Run it on a node's host with these variables, or give the id of a backup that the cluster keeps"

@@ -14,7 +14,9 @@ import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.config.TlsOptions;
 import dev.assetmanagerd.doctor.Doctor.Check;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.settings.AgentSettings;
@@ -64,7 +66,7 @@ final class AgentChecks {
           "tls", "disabled", "set TLS_MODE, unless only trusted callers can reach this agent");
     }
     String host = config.api().host();
-    if (config.security().mode() == TlsMode.FILE
+    if (config.get(TlsOptions.TLS_MODE) == TlsMode.FILE
         && !List.of("0.0.0.0", "::").contains(host)
         && !NodeCertificateNames.isFor(identity.get().certificate(), host)) {
       return CheckResult.warning(
@@ -191,7 +193,7 @@ final class AgentChecks {
         Stream.of(
                 Optional.of(config.api()).filter(api -> !bySystemd),
                 agent.peerAddress(),
-                config.metrics())
+                TelemetryOptions.metrics(config))
             .flatMap(Optional::stream)
             .toList();
     List<String> taken = own.stream().flatMap(port -> NodeChecks.unusable(port).stream()).toList();
@@ -201,7 +203,7 @@ final class AgentChecks {
     }
     // A call to systemd's socket would start an agent that is stopped.
     Optional<JsonObject> health =
-        config.metrics().isEmpty()
+        TelemetryOptions.metrics(config).isEmpty()
                 && bySystemd
                 && !DependentSystemdUnits.isActive(DependentSystemdUnits.AGENT_SERVICE)
             ? Optional.empty()
@@ -225,8 +227,11 @@ final class AgentChecks {
 
   /** The page /health; empty unless this agent serves it. */
   private Optional<JsonObject> health() throws InterruptedException {
-    boolean plain = config.metrics().isPresent() || config.security().mode() == TlsMode.DISABLED;
-    String url = (plain ? "h1c://" : "https://") + config.metrics().orElse(config.api());
+    boolean plain =
+        TelemetryOptions.metrics(config).isPresent()
+            || config.get(TlsOptions.TLS_MODE) == TlsMode.DISABLED;
+    String url =
+        (plain ? "h1c://" : "https://") + TelemetryOptions.metrics(config).orElse(config.api());
     try (ClientFactory factory =
         security.map(TlsSetup::toServices).orElseGet(() -> ClientFactory.builder().build())) {
       WebClient client =

@@ -8,6 +8,7 @@ import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.RolloutOptions;
 import dev.assetmanagerd.doctor.Doctor.Check;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.setup.TlsSetup;
@@ -149,7 +150,7 @@ public final class DoctorCommand implements Callable<Integer> {
         all.add(doctor.examine(new Check("disk-sync", () -> HostChecks.syncLatency(config))));
       }
       all.add(doctor.examine(new Check("tls", () -> tls(config, opened))));
-      if (config.rollouts().signaturePolicy().isPresent()) {
+      if (config.find(RolloutOptions.SIGNATURE_POLICY_FILE).isPresent()) {
         all.add(doctor.examine(new Check("signatures", () -> SignaturePolicyLoader.check(config))));
       }
       Optional<TlsSetup> tls = Optional.ofNullable(opened.get());
@@ -200,7 +201,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
   private CheckResult tls(NodeConfig config, AtomicReference<@Nullable TlsSetup> opened)
       throws StartException {
-    Optional<String> noAgent = TlsSetup.missingAgent(config.security());
+    Optional<String> noAgent = TlsSetup.missingAgent(config);
     if (noAgent.isPresent()) {
       return CheckResult.problem("tls", "the SPIFFE socket does not exist", noAgent.get());
     }

@@ -2,8 +2,11 @@ package dev.assetmanagerd.doctor;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.config.AgentOptions;
+import dev.assetmanagerd.config.BuilderdOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.PullOptions;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.process.ClockSyncStatus;
 import dev.assetmanagerd.pull.BusyboxFinder;
 import dev.assetmanagerd.rootfs.Ext4Writer;
@@ -62,9 +65,7 @@ final class HostChecks {
   }
 
   private static Path dataDirectory(NodeConfig config) {
-    return config.isOfAgent()
-        ? config.values().get(AgentOptions.AGENT_DIR)
-        : config.cluster().dataDirectory();
+    return config.isOfAgent() ? config.get(AgentOptions.AGENT_DIR) : config.dataDirectory();
   }
 
   /** Warns if another user owns the data: the permissions of that user matter. */
@@ -92,7 +93,7 @@ final class HostChecks {
    * Writes like the Raft log, since every change waits for such a write on a majority of the nodes.
    */
   static CheckResult syncLatency(NodeConfig config) throws IOException {
-    Path directory = existing(config.cluster().dataDirectory());
+    Path directory = existing(config.dataDirectory());
     double[] millis = syncedWrites(directory);
     double median = millis[millis.length / 2];
     double p99 = millis[(int) (millis.length * 0.99)];
@@ -149,7 +150,8 @@ final class HostChecks {
               disk.getUsableSpace() / (double) (MIB << 10),
               free * 100));
     }
-    for (Path directory : Iterables.concat(directories(config), config.prepareRoots())) {
+    for (Path directory :
+        Iterables.concat(directories(config), config.get(PrepareOptions.PREPARE_ROOTS))) {
       Optional<DiskStat> disk = DiskStat.of(existing(directory)).filter(stat -> stat.inodes() > 0);
       if (disk.isPresent() && disk.get().freeInodes() < FREE_LOW * disk.get().inodes()) {
         least = Math.min(least, (double) disk.get().freeInodes() / disk.get().inodes());
@@ -170,8 +172,8 @@ final class HostChecks {
 
   private static List<Path> directories(NodeConfig config) {
     return Stream.concat(
-            Stream.of(dataDirectory(config), config.storage().cache().directory()),
-            config.storage().root().filter(root -> !config.isOfAgent()).stream())
+            Stream.of(dataDirectory(config), config.get(StorageOptions.CACHE_DIR)),
+            config.storeRoot().filter(root -> !config.isOfAgent()).stream())
         .distinct()
         .toList();
   }
@@ -269,7 +271,7 @@ final class HostChecks {
     }
     boolean noHosts = !pulls.anyHost() && pulls.web().hosts().isEmpty();
     if (noHosts) {
-      return config.builderd().builtIn()
+      return BuilderdOptions.read(config).builtIn()
           ? CheckResult.problem(
               "builder",
               "the built-in builder is not allowed to reach any container registry",
@@ -281,7 +283,9 @@ final class HostChecks {
     }
     return new CheckResult(
         "builder",
-        config.builderd().builtIn() ? CheckResult.Result.problem : CheckResult.Result.warning,
+        BuilderdOptions.read(config).builtIn()
+            ? CheckResult.Result.problem
+            : CheckResult.Result.warning,
         "container images cannot be built",
         missing.get());
   }

@@ -3,7 +3,9 @@ package dev.assetmanagerd.doctor;
 import dev.assetmanagerd.config.ClusterMember;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.config.TlsMode;
+import dev.assetmanagerd.config.TlsOptions;
 import dev.assetmanagerd.node.v1.Foundation;
 import dev.assetmanagerd.setup.TlsSetup;
 import dev.assetmanagerd.text.CheckResult;
@@ -77,7 +79,7 @@ public final class NodeChecks {
    * certificates need not name any.
    */
   private static List<String> unnamed(NodeConfig config, TlsIdentity identity) {
-    return config.security().mode() == TlsMode.FILE
+    return config.get(TlsOptions.TLS_MODE) == TlsMode.FILE
         ? Stream.of(config.self().api().host(), config.self().raft().host())
             .distinct()
             .filter(host -> !NodeCertificateNames.isFor(identity.certificate(), host))
@@ -104,8 +106,8 @@ public final class NodeChecks {
   CheckResult ports() {
     List<HostPort> own = new ArrayList<>();
     own.add(config.api());
-    own.add(new HostPort(config.cluster().raftAddress(), config.self().raft().port()));
-    config.metrics().ifPresent(own::add);
+    own.add(new HostPort(config.raftAddress(), config.self().raft().port()));
+    TelemetryOptions.metrics(config).ifPresent(own::add);
     List<String> taken = own.stream().flatMap(port -> unusable(port).stream()).toList();
     if (taken.isEmpty()) {
       return CheckResult.ok("ports", "free; the node is not running: " + own);
@@ -114,7 +116,7 @@ public final class NodeChecks {
         security.flatMap(
             ours -> NodeProbeResult.ask(config.self().api(), ours.toNodes(), clock).node());
     return self.filter(this::isThisNode).isPresent()
-        ? CheckResult.ok("ports", "%s runs and uses them".formatted(config.cluster().nodeId()))
+        ? CheckResult.ok("ports", "%s runs and uses them".formatted(config.nodeId()))
         : CheckResult.problem(
             "ports",
             String.join(", ", taken) + ", and this node does not answer",
@@ -122,8 +124,8 @@ public final class NodeChecks {
   }
 
   private boolean isThisNode(Foundation node) {
-    return node.getNodeId().equals(config.cluster().nodeId())
-        && node.getClusterId().equals(config.cluster().clusterId());
+    return node.getNodeId().equals(config.nodeId())
+        && node.getClusterId().equals(config.clusterId());
   }
 
   static Optional<String> unusable(HostPort address) {
@@ -156,14 +158,14 @@ public final class NodeChecks {
   /** Returns a check for each other node that the configuration names. */
   List<Doctor.Check> others() {
     List<Doctor.Check> checks = new ArrayList<>();
-    for (ClusterMember member : config.cluster().members()) {
-      if (!member.id().equals(config.cluster().nodeId())) {
+    for (ClusterMember member : config.members()) {
+      if (!member.id().equals(config.nodeId())) {
         String name = "node-" + member.id();
         checks.add(
             new Doctor.Check(name, () -> other(name, member.api(), Optional.of(member.raft()))));
       }
     }
-    for (HostPort api : config.cluster().join().members()) {
+    for (HostPort api : config.joinAddresses()) {
       if (checks.stream().noneMatch(check -> check.name().equals("node-" + api))) {
         String name = "node-" + api;
         checks.add(new Doctor.Check(name, () -> other(name, api, Optional.empty())));
@@ -199,7 +201,7 @@ public final class NodeChecks {
 
   private CheckResult evaluate(
       String name, HostPort api, Foundation node, Optional<String> noRaft, Duration behind) {
-    if (!node.getClusterId().equals(config.cluster().clusterId())) {
+    if (!node.getClusterId().equals(config.clusterId())) {
       return CheckResult.problem(
           name,
           "%s is a node of cluster \"%s\"".formatted(api, node.getClusterId()),

@@ -1,7 +1,9 @@
 package dev.assetmanagerd.doctor;
 
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.setup.node.BlobStores;
 import dev.assetmanagerd.setup.node.ConfiguredStoreCheck;
@@ -58,7 +60,9 @@ final class StoreChecks {
   }
 
   private static CheckResult access(NodeConfig config) throws IOException {
-    return config.storage().kind() == StorageKind.S3 ? bucket(config) : directory(config);
+    return config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.S3
+        ? bucket(config)
+        : directory(config);
   }
 
   static CheckResult nextStore(NodeConfig next) throws IOException {
@@ -68,11 +72,9 @@ final class StoreChecks {
 
   /** Tests the bucket like a starting node, but spools files in another directory. */
   private static CheckResult bucket(NodeConfig config) throws IOException {
-    NodeConfig.S3 s3 = config.storage().s3();
     Path spool = Files.createTempDirectory("assetmanagerd-doctor");
     try {
-      return bucket(
-          BlobStores.options(config, s3.bucket().orElseThrow(), s3.prefix()).spoolingIn(spool));
+      return bucket(BlobStores.bucketOptions(config).spoolingIn(spool));
     } catch (IOException e) {
       return CheckResult.problem(
           STORE, String.valueOf(e.getMessage()), "see the S3_ options; a node would not start");
@@ -108,11 +110,11 @@ final class StoreChecks {
   }
 
   private static CheckResult directory(NodeConfig config) {
-    Path root = config.storage().root().orElseThrow();
+    Path root = config.storeRoot().orElseThrow();
     try {
       Mount mount = MountCheck.of(root);
-      if (config.storage().kind() == StorageKind.NFS
-          && config.storage().requireMount()
+      if (config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.NFS
+          && config.get(StorageOptions.NFS_REQUIRE_MOUNT)
           && !mount.isNfs()) {
         return CheckResult.problem(
             STORE,
@@ -133,7 +135,7 @@ final class StoreChecks {
 
   private static CheckResult probe(NodeConfig config, Path root, Mount mount) throws IOException {
     long start = System.nanoTime();
-    StoreDirectoryProbe.run(root, config.cluster().nodeId(), BlobStores.owner(config));
+    StoreDirectoryProbe.run(root, config.nodeId(), BlobStores.owner(config));
     long millis = millisSince(start);
     String found =
         "%s on a %s: a file was written, renamed and read, in %d ms"
@@ -153,9 +155,9 @@ final class StoreChecks {
   /** Checks how files can be placed in each of the roots. */
   static CheckResult placement(NodeConfig config) {
     Path source =
-        config.storage().kind() == StorageKind.LOCAL && !config.isOfAgent()
-            ? config.storage().root().orElseThrow()
-            : config.storage().cache().directory();
+        config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.LOCAL && !config.isOfAgent()
+            ? config.storeRoot().orElseThrow()
+            : config.get(StorageOptions.CACHE_DIR);
     if (!Files.isDirectory(source)) {
       return CheckResult.warning(
           PLACEMENT,
@@ -163,8 +165,8 @@ final class StoreChecks {
           "run this again when the %s has created it".formatted(HostChecks.server(config)));
     }
     List<CheckResult> roots =
-        new FilePlacer(config.prepareRoots(), Clock.systemUTC())
-            .probe(source, config.prepare().access()).stream()
+        new FilePlacer(config.get(PrepareOptions.PREPARE_ROOTS), Clock.systemUTC())
+            .probe(source, PrepareOptions.read(config).access()).stream()
                 .map(report -> placement(report, source, HostChecks.server(config)))
                 .toList();
     return new CheckResult(

@@ -23,6 +23,7 @@ import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -39,13 +40,14 @@ final class VmDataSafetyChecks {
     if (BackupSetup.areInStore(config)) {
       return CheckResult.ok("backups", "in the blob store, after changes to images or channels");
     }
-    return config.values().find(BackupOptions.BACKUP_LOCATION).isEmpty()
-            || config.backups().interval().isZero()
+    return config.find(BackupOptions.BACKUP_LOCATION).isEmpty()
+            || config.get(BackupOptions.BACKUP_INTERVAL).isZero()
         ? CheckResult.warning(
             "backups",
             "no backups are made; if all nodes are lost, only VMs can be recovered from the store",
             "set BACKUP_LOCATION and BACKUP_INTERVAL, to keep images, channels and leases too")
-        : CheckResult.ok("backups", "every " + TextTable.span(config.backups().interval()));
+        : CheckResult.ok(
+            "backups", "every " + TextTable.span(config.get(BackupOptions.BACKUP_INTERVAL)));
   }
 
   /** Asks the running node. */
@@ -89,17 +91,18 @@ final class VmDataSafetyChecks {
     if (tls.isEmpty()) {
       return CheckResult.ok(ACCESS, "not checked without TLS");
     }
-    NodeConfig.Access access = config.security().access();
+    Optional<Path> file = config.find(AccessOptions.ACCESS_POLICY_FILE);
     AccessPolicy policy =
-        access.policyFile().isPresent()
-            ? AccessPolicy.parse(FileText.decode(Files.readAllBytes(access.policyFile().get())))
-            : access.policy();
-    boolean confines = config.values().get(AccessOptions.CONFINE_VMS);
+        file.isPresent()
+            ? AccessPolicy.parse(FileText.decode(Files.readAllBytes(file.get())))
+            : config.get(AccessOptions.ACCESS_POLICY);
+    boolean confines = config.get(AccessOptions.CONFINE_VMS);
     if (!policy.grants(Role.SNAPSHOTTER)) {
       return CheckResult.ok(ACCESS, "no caller has the role snapshotter");
     }
     String whose = confines ? "the VMs of this host" : "the VMs of all hosts";
-    if (access.anonymous() && new Caller(Caller.ANONYMOUS, policy.anonymousRoles()).handlesVms()) {
+    if (config.get(AccessOptions.ALLOW_ANONYMOUS)
+        && new Caller(Caller.ANONYMOUS, policy.anonymousRoles()).handlesVms()) {
       return CheckResult.warning(
           ACCESS,
           "each user who reaches " + config.api() + " can read and replace " + whose,
@@ -113,7 +116,7 @@ final class VmDataSafetyChecks {
           "assign VMs to hosts, and set CONFINE_VMS=true on all nodes and agents");
     }
     String named = Caller.hostOf(tls.get().identity().certificate());
-    return config.isOfAgent() && !named.equals(config.cluster().nodeId())
+    return config.isOfAgent() && !named.equals(config.nodeId())
         ? CheckResult.problem(
             ACCESS,
             "the certificate names this host " + named + ", so the nodes refuse its reports",

@@ -10,6 +10,8 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.rootfs.Ext4Writer;
 import dev.assetmanagerd.server.agent.AgentWarmUp;
@@ -114,7 +116,7 @@ public record AgentRehearsal(Path directory) {
 
   private void call(NodeConfig agent) throws IOException {
     int port = agent.api().port();
-    Path jails = agent.prepareRoots().get(0);
+    Path jails = agent.get(PrepareOptions.PREPARE_ROOTS).get(0);
     String small = Files.writeString(directory.resolve("small"), "an image").toString();
     String large = Files.write(directory.resolve("large"), NodeRehearsal.largeImage()).toString();
     command(port, "asset", "upload", small, "--id=k", "--type=kernel");
@@ -146,7 +148,8 @@ public record AgentRehearsal(Path directory) {
     }
     for (String page : List.of("/readyz", "/metrics")) {
       WarmUpCalls.read(
-          new WarmUpCalls(agent.metrics().orElseThrow().port(), false, null).open(page));
+          new WarmUpCalls(TelemetryOptions.metrics(agent).orElseThrow().port(), false, null)
+              .open(page));
     }
   }
 

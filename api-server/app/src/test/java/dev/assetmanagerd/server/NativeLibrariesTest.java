@@ -22,7 +22,7 @@ final class NativeLibrariesTest {
   @Test
   void nodeLoadsThemFromItsOwnDirectoryAndLeavesNoFile() throws Exception {
     TestNode node = new TestNode(home.resolve("node"));
-    Path own = node.config().cluster().dataDirectory();
+    Path own = node.config().dataDirectory();
     Files.createDirectories(own.resolve(".assetmanagerd-native-999999999-1/left"));
     try (var tmp = ScratchFileSystem.tmpfs(home, "noexec")) {
       assertThat(librariesOf("serve", node.environment(), node, tmp.directory(), own))

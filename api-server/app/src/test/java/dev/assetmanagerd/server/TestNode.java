@@ -194,11 +194,11 @@ public final class TestNode extends TestServer<TestNode> {
   /** Stops the node, and replaces its registry by that of a backup. */
   void restore(Path backup) throws Exception {
     stop();
-    var cluster = config().cluster();
-    DurableFiles.deleteRecursively(cluster.dataDirectory());
+    NodeConfig config = config();
+    DurableFiles.deleteRecursively(config.dataDirectory());
     try (InputStream in = Files.newInputStream(backup);
-        BackupRestore restore = BackupRestore.begin(cluster.dataDirectory(), in)) {
-      restore.finish(cluster.clusterId(), cluster.nodeId());
+        BackupRestore restore = BackupRestore.begin(config.dataDirectory(), in)) {
+      restore.finish(config.clusterId(), config.nodeId());
     }
   }
 

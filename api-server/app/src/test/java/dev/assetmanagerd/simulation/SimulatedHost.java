@@ -8,6 +8,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.config.AgentConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.process.FailPoint;
@@ -229,7 +230,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
   private HostAgent assemble(EventLoopGroup io) throws Exception {
     AgentConfig config = AgentConfig.read(environment, TINY_FILES_ARE_LARGE);
     Files.createDirectories(config.settings().directory());
-    List<Path> roots = config.common().prepareRoots();
+    List<Path> roots = config.common().get(PrepareOptions.PREPARE_ROOTS);
     Clock clock =
         ((InstantSource) () -> Instant.now().plus(skipped.get())).withZone(ZoneOffset.UTC);
     Link network = link;

@@ -105,10 +105,10 @@ record StoreCommands(Script script, SimulatedNode node, SimulatedStore store) {
   /** The node must be stopped. */
   void restore(Path backup) throws Exception {
     DurableFiles.deleteRecursively(node.data());
-    var cluster = node.server.config().cluster();
+    var config = node.server.config();
     try (InputStream in = Files.newInputStream(backup);
         BackupRestore restore = BackupRestore.begin(Files.createDirectories(node.data()), in)) {
-      restore.finish(cluster.clusterId(), cluster.nodeId());
+      restore.finish(config.clusterId(), config.nodeId());
     }
   }
 }

@@ -61,14 +61,4 @@ public final class AccessOptions {
       values.refuse("%s needs certificates, but %s is disabled", CONFINE_VMS, TlsOptions.TLS_MODE);
     }
   }
-
-  static NodeConfig.Access read(OptionValues values) {
-    return new NodeConfig.Access(
-        values.get(ACCESS_POLICY),
-        values.find(ACCESS_POLICY_FILE),
-        values.find(ACCESS_TOKENS_FILE),
-        values.get(ALLOW_ANONYMOUS),
-        values.get(CORS_ORIGINS),
-        values.get(CONSOLE_ENABLED));
-  }
 }

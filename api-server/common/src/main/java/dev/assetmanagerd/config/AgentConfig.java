@@ -72,7 +72,7 @@ public record AgentConfig(
     values.byDefault(ClusterOptions.NODE_ID, values.get(AgentOptions.HOST_ID));
     values.byDefault(ServerOptions.ADDRESS, values.get(AgentOptions.AGENT_ADDRESS));
     values.byDefault(ServerOptions.PORT, values.get(AgentOptions.AGENT_PORT));
-    NodeConfig common = NodeConfig.of(values);
+
     Optional<HostPort> peerAddress = values.find(AgentOptions.AGENT_PEER_ADDRESS);
     AgentSettings settings =
         new AgentSettings(
@@ -90,10 +90,10 @@ public record AgentConfig(
             values.get(AgentOptions.PACK_THREADS),
             packSizes,
             values.get(AccessOptions.CONFINE_VMS),
-            common.storage().cache(),
-            common.prepare(),
-            common.rollouts().prefetch());
-    return new AgentConfig(settings, peerAddress, common);
+            StorageOptions.cache(values),
+            PrepareOptions.read(values),
+            RolloutOptions.prefetch(values));
+    return new AgentConfig(settings, peerAddress, new NodeConfig(values, Optional.empty()));
   }
 
   private static void check(OptionValues values) {

@@ -21,9 +21,4 @@ public final class AuditOptions {
                   + " node.");
 
   private AuditOptions() {}
-
-  static NodeConfig.Audit read(OptionValues values) {
-    return new NodeConfig.Audit(
-        values.get(AUDIT_RETENTION).toMillis(), values.get(AUDIT_MAX_EVENTS));
-  }
 }

@@ -28,9 +28,4 @@ public final class BackupOptions {
           .help("Without BACKUP_LOCATION, keeps the last five backups in the blob store.");
 
   private BackupOptions() {}
-
-  static NodeConfig.Backups read(OptionValues values) {
-    return new NodeConfig.Backups(
-        values.find(BACKUP_LOCATION), values.get(BACKUP_INTERVAL), values.get(BACKUP_KEEP));
-  }
 }

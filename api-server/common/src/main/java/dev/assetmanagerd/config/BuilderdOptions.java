@@ -61,7 +61,7 @@ public final class BuilderdOptions {
 
   private BuilderdOptions() {}
 
-  static BuildSettings read(OptionValues values) {
+  public static BuildSettings read(OptionValues values) {
     return new BuildSettings(
         values.get(BUILDERD_ENABLED),
         values.get(PullOptions.BUILDER) == PullOptions.Builder.BUILTIN,

@@ -88,23 +88,6 @@ public final class ClusterOptions {
 
   private ClusterOptions() {}
 
-  public static NodeConfig.Cluster read(OptionValues values) {
-    return new NodeConfig.Cluster(
-        values.get(NODE_ID),
-        values.get(CLUSTER_ID),
-        members(values),
-        values.find(RAFT_ADDRESS).orElseGet(() -> self(values).orElseThrow().raft().host()),
-        dataDirectory(values),
-        values.get(ELECTION_TIMEOUT_MIN),
-        values.get(ELECTION_TIMEOUT_MAX),
-        values.get(SNAPSHOT_THRESHOLD),
-        values.get(REPLICA_CHECK_INTERVAL),
-        new NodeConfig.Join(
-            values.find(CLUSTER_JOIN).orElse(List.of()),
-            values.get(CLUSTER_JOIN_AS),
-            values.get(AUTO_REBUILD)));
-  }
-
   static List<ClusterMember> members(OptionValues values) {
     int port = values.get(ServerOptions.PORT);
     HostPort raft = new HostPort("127.0.0.1", port + 1);

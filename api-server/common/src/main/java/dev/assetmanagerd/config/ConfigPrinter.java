@@ -63,7 +63,7 @@ public final class ConfigPrinter {
   public static String print(Map<String, String> environment) throws ConfigurationException {
     boolean agent = AgentConfig.isIn(environment);
     OptionValues values =
-        (agent ? AgentConfig.read(environment).common() : NodeConfig.read(environment)).values();
+        agent ? AgentConfig.read(environment).common() : NodeConfig.read(environment);
     StringBuilder text = new StringBuilder();
     for (Option<?> option : OptionGroup.optionsOf(agent ? AgentConfig.GROUPS : NodeConfig.GROUPS)) {
       text.append(option.variable()).append('=').append(SafeText.redacted(shown(values, option)));

@@ -54,7 +54,7 @@ public final class GcOptions {
 
   private GcOptions() {}
 
-  static GarbageOptions read(OptionValues values) {
+  public static GarbageOptions read(OptionValues values) {
     return new GarbageOptions(
         values.get(GC_ENABLED),
         values.get(GC_INTERVAL),

@@ -34,7 +34,7 @@ public final class LeaseOptions {
 
   private LeaseOptions() {}
 
-  static LeaseLimits read(OptionValues values) {
+  public static LeaseLimits read(OptionValues values) {
     return new LeaseLimits(
         values.get(LEASE_DEFAULT_TTL),
         values.get(LEASE_MAX_TTL),

@@ -50,15 +50,4 @@ public final class LimitOptions {
                   + "continue or end existing work, such as releasing a lease.");
 
   private LimitOptions() {}
-
-  public static NodeConfig.Limits read(OptionValues values) {
-    return new NodeConfig.Limits(
-        values.get(MAX_CONNECTIONS),
-        values.get(MAX_CLIENT_CONNECTIONS),
-        values.get(IDLE_TIMEOUT),
-        values.get(MAX_CLIENT_CALLS),
-        values.get(MAX_CLIENT_RATE),
-        values.get(MIN_REQUEST_RATE),
-        values.get(MAX_WRITE_WAIT));
-  }
 }

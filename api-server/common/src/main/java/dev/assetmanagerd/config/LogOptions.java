@@ -29,12 +29,4 @@ public final class LogOptions {
           .help("Calls that take longer count as slow. Streams never do.");
 
   private LogOptions() {}
-
-  public static NodeConfig.Log read(OptionValues values) {
-    return new NodeConfig.Log(
-        values.get(LOG_LEVEL),
-        values.get(LOG_FORMAT),
-        values.get(LOG_CALLS),
-        values.get(LOG_SLOW_CALLS));
-  }
 }

@@ -16,15 +16,14 @@ import java.util.stream.Stream;
 final class NextStoreConfig {
   private NextStoreConfig() {}
 
-  static Optional<OptionValues> read(Map<String, String> environment, OptionValues present)
+  static Optional<NodeConfig> read(Map<String, String> environment, OptionValues present)
       throws ConfigurationException {
     Optional<Path> file = present.find(StorageOptions.NEXT_STORE_FILE);
     if (file.isEmpty()) {
       return Optional.empty();
     }
     try {
-      OptionValues next =
-          NodeConfig.read(merged(environment, EnvironmentFile.read(file.get()))).values();
+      NodeConfig next = NodeConfig.read(merged(environment, EnvironmentFile.read(file.get())));
       if (next.origin(StorageOptions.STORAGE_BACKEND).isEmpty()) {
         next.refuse("the file in NEXT_STORE_FILE has to set %s", StorageOptions.STORAGE_BACKEND);
       } else if (place(next).startsWith(place(present)) || place(present).startsWith(place(next))) {

@@ -21,7 +21,7 @@ import java.util.TreeMap;
  * groups have their defaults. Call {@link #requireValid} before using the values; after that, they
  * do not change.
  */
-public final class OptionValues {
+public sealed class OptionValues permits NodeConfig {
   // The keys are variables, because hashing a record would slow down the start.
   private final Map<String, Object> values = new HashMap<>();
   private final Map<String, String> origins = new HashMap<>();
@@ -29,13 +29,18 @@ public final class OptionValues {
   private final Set<String> empty = new HashSet<>();
   private final List<String> problems = new ArrayList<>();
 
-  /** The same options with the store of NEXT_STORE_FILE. */
-  Optional<OptionValues> next = Optional.empty();
-
   /** The variables that tell programs of a proxy, such as https_proxy. */
   private final Map<String, String> proxyVariables = new HashMap<>();
 
   private OptionValues() {}
+
+  /** Copies values that have no problems. */
+  OptionValues(OptionValues valid) {
+    values.putAll(valid.values);
+    origins.putAll(valid.origins);
+    empty.addAll(valid.empty);
+    proxyVariables.putAll(valid.proxyVariables);
+  }
 
   /** Reads the options of these groups. Any other variable with the prefix is a problem. */
   public static OptionValues read(Map<String, String> environment, List<OptionGroup> groups) {
@@ -79,6 +84,11 @@ public final class OptionValues {
   /** Replaces the default of an option. */
   <T> void byDefault(Option<T> option, T value) {
     values.putIfAbsent(option.variable(), value);
+  }
+
+  /** Replaces the value of an option. */
+  <T> void override(Option<T> option, T value) {
+    values.put(option.variable(), value);
   }
 
   /** The value of an option that has a default. */

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.config;
 
+import dev.assetmanagerd.settings.PrepareSettings;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -58,8 +59,8 @@ public final class PrepareOptions {
 
   private PrepareOptions() {}
 
-  public static dev.assetmanagerd.settings.PrepareSettings read(OptionValues values) {
-    return new dev.assetmanagerd.settings.PrepareSettings(
+  public static PrepareSettings read(OptionValues values) {
+    return new PrepareSettings(
         values.get(PREPARE_KERNEL),
         values.get(PREPARE_INITRD),
         values.get(PREPARE_ROOTFS),

@@ -101,9 +101,8 @@ public final class PullOptions {
 
   private PullOptions() {}
 
-  public static PullSettings read(NodeConfig config) {
-    OptionValues values = config.values();
-    HttpSourceOptions web = config.storage().http();
+  public static PullSettings read(OptionValues values) {
+    HttpSourceOptions web = StorageOptions.http(values);
     List<String> hosts =
         Stream.concat(web.hosts().stream(), values.get(PULL_HOSTS).stream()).toList();
     boolean any = hosts.contains("*");
@@ -124,8 +123,8 @@ public final class PullOptions {
         values.get(BUILDER_BUSYBOX),
         values.get(BUILDER_REFRESH),
         values.get(BUILDER_FREE_SPACE),
-        config.storage().assets().maxBytes(),
+        StorageOptions.assets(values).maxBytes(),
         (int) Math.min(values.get(BUILDER_MAX_FILES), filesInHeap),
-        config.storage().cache().directory().resolve("builds"));
+        values.get(StorageOptions.CACHE_DIR).resolve("builds"));
   }
 }

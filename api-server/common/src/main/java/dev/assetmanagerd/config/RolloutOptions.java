@@ -32,15 +32,13 @@ public final class RolloutOptions {
 
   private RolloutOptions() {}
 
-  public static NodeConfig.Rollouts read(OptionValues values) {
+  public static PrefetchOptions prefetch(OptionValues values) {
     double bytes = values.get(PREFETCH_CACHE_SHARE) * values.get(StorageOptions.MAX_CACHE_SIZE);
-    return new NodeConfig.Rollouts(
-        new PrefetchOptions(
-            values.find(NODE_LABELS).orElse(Map.of()),
-            values.get(PREFETCH_RATE),
-            (long) bytes,
-            values.get(StorageOptions.DOWNLOAD_TIMEOUT),
-            values.get(StorageOptions.CACHE_PEERS)),
-        values.find(SIGNATURE_POLICY_FILE));
+    return new PrefetchOptions(
+        values.find(NODE_LABELS).orElse(Map.of()),
+        values.get(PREFETCH_RATE),
+        (long) bytes,
+        values.get(StorageOptions.DOWNLOAD_TIMEOUT),
+        values.get(StorageOptions.CACHE_PEERS));
   }
 }

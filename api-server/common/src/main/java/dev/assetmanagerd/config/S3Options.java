@@ -92,29 +92,22 @@ public final class S3Options {
 
   private S3Options() {}
 
-  static NodeConfig.S3 read(OptionValues values) {
-    return new NodeConfig.S3(
-        values.find(S3_BUCKET),
-        values.get(S3_PREFIX),
-        values.get(S3_REGION),
-        values.find(S3_ENDPOINT),
-        pathStyle(values),
-        credentials(values),
-        values.get(S3_CHECKSUMS),
-        values.get(S3_CHUNKED_ENCODING),
-        values.get(S3_PART_SIZE),
-        directHosts(values),
-        new S3Encryption(
-            switch (values.get(S3_SSE)) {
-              case BUCKET -> "";
-              case AES256 -> "AES256";
-              case KMS -> "aws:kms";
-            },
-            values.find(S3_SSE_KMS_KEY).orElse("")),
-        new S3Fallbacks(!values.isSet(S3_CHECKSUMS), !values.isSet(S3_CHUNKED_ENCODING)));
+  public static S3Encryption encryption(OptionValues values) {
+    return new S3Encryption(
+        switch (values.get(S3_SSE)) {
+          case BUCKET -> "";
+          case AES256 -> "AES256";
+          case KMS -> "aws:kms";
+        },
+        values.find(S3_SSE_KMS_KEY).orElse(""));
   }
 
-  private static boolean directHosts(OptionValues values) {
+  public static S3Fallbacks fallbacks(OptionValues values) {
+    return new S3Fallbacks(!values.isSet(S3_CHECKSUMS), !values.isSet(S3_CHUNKED_ENCODING));
+  }
+
+  /** Whether agents get signed requests for packs. */
+  public static boolean directHosts(OptionValues values) {
     return switch (values.get(S3_DIRECT_HOSTS)) {
       case AUTO ->
           values.find(S3_ENDPOINT).map(endpoint -> suitsHosts(values, endpoint)).orElse(true);
@@ -133,7 +126,7 @@ public final class S3Options {
             || Endpoint.isLoopback(values.get(ServerOptions.ADDRESS)));
   }
 
-  private static boolean pathStyle(OptionValues values) {
+  public static boolean pathStyle(OptionValues values) {
     return switch (values.get(S3_PATH_STYLE)) {
       case AUTO -> values.find(S3_ENDPOINT).isPresent();
       case TRUE -> true;
@@ -147,7 +140,7 @@ public final class S3Options {
         || values.find(BackupOptions.BACKUP_LOCATION).flatMap(BackupLocation::bucket).isPresent();
   }
 
-  private static S3Credentials credentials(OptionValues values) {
+  static S3Credentials credentials(OptionValues values) {
     Optional<S3Credentials.Key> first = key(values);
     if (first.isEmpty()) {
       return new S3Credentials.DefaultChain();

@@ -23,8 +23,4 @@ public final class ServerOptions {
           .help("How long calls in flight may take to finish when the node stops.");
 
   private ServerOptions() {}
-
-  public static HostPort api(OptionValues values) {
-    return new HostPort(values.get(ADDRESS), values.get(PORT));
-  }
 }

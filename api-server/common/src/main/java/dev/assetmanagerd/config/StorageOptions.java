@@ -128,36 +128,29 @@ public final class StorageOptions {
 
   private StorageOptions() {}
 
-  public static NodeConfig.Storage read(OptionValues values) {
-    return new NodeConfig.Storage(
-        values.get(STORAGE_BACKEND),
-        root(values).flatMap(values::find),
-        values.get(NFS_REQUIRE_MOUNT),
-        values.get(STORAGE_TIMEOUT),
-        values.get(STORAGE_THREADS),
-        S3Options.read(values),
-        HttpSourceOptions.of(
-            values.get(HTTP_SOURCE_HOSTS),
-            values.get(HTTP_SOURCE_ALLOW_PRIVATE),
-            values.get(HTTP_SOURCE_ALLOW_PLAIN)),
-        BlobCacheOptions.of(
-            values.get(CACHE_DIR),
-            values.get(MAX_CACHE_SIZE),
-            values.get(DOWNLOAD_CONCURRENCY),
-            values.get(DOWNLOAD_TIMEOUT)),
-        values.get(CACHE_PEERS),
-        new NodeConfig.Scrub(values.get(SCRUB_RATE), values.get(SCRUB_INTERVAL)),
-        new AssetSettings(
-            backend(values),
-            isCached(values)
-                ? Math.min(values.get(MAX_ASSET_SIZE), values.get(MAX_CACHE_SIZE))
-                : values.get(MAX_ASSET_SIZE),
-            values.get(DOWNLOAD_TIMEOUT),
-            values.get(PullOptions.IMAGE_CHECK)),
-        values.get(UPLOAD_TTL),
-        values.get(UPLOAD_PART_SIZE),
-        values.get(DEFAULT_KERNEL),
-        new NodeConfig.OldDaemon(values.get(DATABASE_PATH), values.get(LOCAL_STORAGE_PATH)));
+  public static HttpSourceOptions http(OptionValues values) {
+    return HttpSourceOptions.of(
+        values.get(HTTP_SOURCE_HOSTS),
+        values.get(HTTP_SOURCE_ALLOW_PRIVATE),
+        values.get(HTTP_SOURCE_ALLOW_PLAIN));
+  }
+
+  public static BlobCacheOptions cache(OptionValues values) {
+    return BlobCacheOptions.of(
+        values.get(CACHE_DIR),
+        values.get(MAX_CACHE_SIZE),
+        values.get(DOWNLOAD_CONCURRENCY),
+        values.get(DOWNLOAD_TIMEOUT));
+  }
+
+  public static AssetSettings assets(OptionValues values) {
+    return new AssetSettings(
+        backend(values),
+        isCached(values)
+            ? Math.min(values.get(MAX_ASSET_SIZE), values.get(MAX_CACHE_SIZE))
+            : values.get(MAX_ASSET_SIZE),
+        values.get(DOWNLOAD_TIMEOUT),
+        values.get(PullOptions.IMAGE_CHECK));
   }
 
   private static boolean isCached(OptionValues values) {
@@ -184,19 +177,20 @@ public final class StorageOptions {
 
   /** The directory or URL of the store, without secrets. */
   public static String name(OptionValues values) {
-    NodeConfig.S3 s3 = S3Options.read(values);
+    String prefix = values.get(S3Options.S3_PREFIX);
     return root(values)
         .map(root -> values.get(root).toString())
         .orElseGet(
             () ->
-                s3.endpoint()
+                values
+                        .find(S3Options.S3_ENDPOINT)
                         .map(
                             url ->
                                 url.toString().replaceFirst("//.*@", "//").replaceFirst("/$", ""))
                         .orElse("s3:/")
                     + "/"
-                    + s3.bucket().orElseThrow()
-                    + (s3.prefix().isEmpty() ? "" : "/" + s3.prefix()));
+                    + values.get(S3Options.S3_BUCKET)
+                    + (prefix.isEmpty() ? "" : "/" + prefix));
   }
 
   /** Checks these options and those for S3. */

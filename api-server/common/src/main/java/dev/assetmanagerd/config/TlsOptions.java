@@ -62,21 +62,6 @@ public final class TlsOptions {
 
   private TlsOptions() {}
 
-  /** Reads these options and those for access. */
-  public static NodeConfig.Security read(OptionValues values) {
-    return new NodeConfig.Security(
-        values.get(TLS_MODE),
-        values.find(TLS_CERT_FILE),
-        values.find(TLS_KEY_FILE),
-        values.find(TLS_CA_FILE),
-        values.find(TLS_PEER_NAMES).orElse(List.of()),
-        values.get(TLS_MIN_VERSION),
-        values.get(SPIFFE_SOCKET),
-        values.get(SPIFFE_TIMEOUT),
-        values.get(ALLOW_PLAIN_TEXT),
-        AccessOptions.read(values));
-  }
-
   static List<Option<Path>> files() {
     return List.of(TLS_CERT_FILE, TLS_KEY_FILE, TLS_CA_FILE);
   }

@@ -34,23 +34,23 @@ public final class AccessControlSetup implements AutoCloseable {
    * @param tls empty if TLS is disabled, so that no caller has a certificate
    * @throws StartException if a file cannot be used; the message names the variable
    */
-  public AccessControlSetup(NodeConfig.Access config, Optional<NodeTls> tls, Scheduler scheduler)
+  public AccessControlSetup(NodeConfig config, Optional<NodeTls> tls, Scheduler scheduler)
       throws StartException {
     this.scheduler = scheduler;
-    AccessPolicy inline = config.policy();
+    AccessPolicy inline = config.get(AccessOptions.ACCESS_POLICY);
+    Optional<Path> policyFile = config.find(AccessOptions.ACCESS_POLICY_FILE);
     Supplier<AccessPolicy> policy =
-        config.policyFile().isPresent()
-            ? watched(
-                AccessOptions.ACCESS_POLICY_FILE, config.policyFile().get(), AccessPolicy::parse)
+        policyFile.isPresent()
+            ? watched(AccessOptions.ACCESS_POLICY_FILE, policyFile.get(), AccessPolicy::parse)
             : () -> inline;
     CertificateAuthenticator callers =
         new CertificateAuthenticator(
             certificate -> tls.orElseThrow().isNode(certificate),
             policy,
             () -> tls.orElseThrow().identity().certificate(),
-            config.anonymous(),
+            config.get(AccessOptions.ALLOW_ANONYMOUS),
             scheduler.clock());
-    Optional<Path> tokensFile = config.tokensFile();
+    Optional<Path> tokensFile = config.find(AccessOptions.ACCESS_TOKENS_FILE);
     Optional<Supplier<AccessTokens>> tokens =
         tokensFile.isEmpty()
             ? Optional.empty()

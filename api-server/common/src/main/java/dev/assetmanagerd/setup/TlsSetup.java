@@ -6,6 +6,7 @@ import dev.assetmanagerd.access.AccessControl;
 import dev.assetmanagerd.access.CredentialExpiry;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.client.Endpoint;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.AgentOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
@@ -48,16 +49,16 @@ public final class TlsSetup implements AutoCloseable {
   private final AccessControlSetup access;
   private final boolean certificateOptional;
 
-  private TlsSetup(Optional<NodeTls> tls, NodeConfig.Security config, Scheduler scheduler)
+  private TlsSetup(Optional<NodeTls> tls, NodeConfig config, Scheduler scheduler)
       throws StartException {
     this.tls = tls;
-    this.access = new AccessControlSetup(config.access(), tls, scheduler);
+    this.access = new AccessControlSetup(config, tls, scheduler);
     // With files, clients of the single-node daemon have no certificate. A failed handshake could
     // not tell them which setting lets them in.
     this.certificateOptional =
-        config.mode() == TlsMode.FILE
-            || config.access().anonymous()
-            || config.access().tokensFile().isPresent();
+        config.get(TlsOptions.TLS_MODE) == TlsMode.FILE
+            || config.get(AccessOptions.ALLOW_ANONYMOUS)
+            || config.find(AccessOptions.ACCESS_TOKENS_FILE).isPresent();
   }
 
   /**
@@ -66,7 +67,7 @@ public final class TlsSetup implements AutoCloseable {
    * @throws StartException if one of them cannot be used; the message names the variable
    */
   public static TlsSetup open(NodeConfig config, Scheduler scheduler) throws StartException {
-    return open(config, config.security().spiffeTimeout(), scheduler);
+    return open(config, config.get(TlsOptions.SPIFFE_TIMEOUT), scheduler);
   }
 
   /**
@@ -77,7 +78,7 @@ public final class TlsSetup implements AutoCloseable {
   public static TlsSetup open(NodeConfig config, Duration timeout, Scheduler scheduler)
       throws StartException {
     Optional<NodeTls> tls =
-        source(config.security(), timeout, scheduler).map(source -> secured(config, source));
+        source(config, timeout, scheduler).map(source -> secured(config, source));
     if (tls.isEmpty()) {
       checkPlainText(config);
     }
@@ -89,7 +90,7 @@ public final class TlsSetup implements AutoCloseable {
             "the agent's certificate has a name from %s, so it has the rights of a node; give the agent a certificate of its own, with the role host"
                 .formatted(TlsOptions.TLS_PEER_NAMES));
       }
-      return new TlsSetup(tls, config.security(), scheduler);
+      return new TlsSetup(tls, config, scheduler);
     } catch (StartException e) {
       tls.ifPresent(NodeTls::close);
       throw e;
@@ -97,71 +98,75 @@ public final class TlsSetup implements AutoCloseable {
   }
 
   private static NodeTls secured(NodeConfig config, TlsIdentitySource source) {
-    NodeConfig.Security security = config.security();
-    String oldest = "TLSv" + security.minVersion();
+    String oldest = "TLSv" + config.get(TlsOptions.TLS_MIN_VERSION);
     return new NodeTls(
         source,
-        rules(security, source.current()),
+        rules(config, source.current()),
         Stream.of(NEWEST, oldest).distinct().toList(),
         !config.isOfAgent());
   }
 
-  private static PeerCertificateRules rules(NodeConfig.Security security, TlsIdentity own) {
-    return security.mode() == TlsMode.SPIFFE
-        ? PeerCertificateRules.bySpiffeId(own.certificate(), security.peerNames())
-        : PeerCertificateRules.byHost(new NodeCertificateNames(security.peerNames()));
+  private static PeerCertificateRules rules(NodeConfig config, TlsIdentity own) {
+    List<String> peerNames = config.find(TlsOptions.TLS_PEER_NAMES).orElse(List.of());
+    return config.get(TlsOptions.TLS_MODE) == TlsMode.SPIFFE
+        ? PeerCertificateRules.bySpiffeId(own.certificate(), peerNames)
+        : PeerCertificateRules.byHost(new NodeCertificateNames(peerNames));
   }
 
   private static Optional<TlsIdentitySource> source(
-      NodeConfig.Security security, Duration timeout, Scheduler scheduler) throws StartException {
-    return switch (security.mode()) {
+      NodeConfig config, Duration timeout, Scheduler scheduler) throws StartException {
+    return switch (config.get(TlsOptions.TLS_MODE)) {
       case DISABLED -> Optional.empty();
-      case FILE -> Optional.of(files(security, scheduler));
-      case SPIFFE -> Optional.of(workloadApi(security, timeout));
+      case FILE -> Optional.of(files(config, scheduler));
+      case SPIFFE -> Optional.of(workloadApi(config, timeout));
     };
   }
 
-  private static TlsIdentitySource workloadApi(NodeConfig.Security security, Duration timeout)
+  private static TlsIdentitySource workloadApi(NodeConfig config, Duration timeout)
       throws StartException {
-    missingAgent(security).ifPresent(log::warn);
+    missingAgent(config).ifPresent(log::warn);
     try {
       return SpiffeIdentity.open(
-          file(TlsOptions.SPIFFE_SOCKET, Optional.of(security.spiffeSocket())),
-          timeout,
-          Clock.systemUTC());
+          file(config, TlsOptions.SPIFFE_SOCKET), timeout, Clock.systemUTC());
     } catch (WorkloadApiException e) {
       throw new StartException(
-          e.getMessage() + missingAgent(security).map(advice -> "; " + advice).orElse(""), e);
+          e.getMessage() + missingAgent(config).map(advice -> "; " + advice).orElse(""), e);
     }
   }
 
   /** Says what to do if the node needs a SPIFFE agent and its socket does not exist. */
-  public static Optional<String> missingAgent(NodeConfig.Security security) {
-    return security.mode() == TlsMode.SPIFFE && Files.notExists(security.spiffeSocket())
+  public static Optional<String> missingAgent(NodeConfig config) {
+    return config.get(TlsOptions.TLS_MODE) == TlsMode.SPIFFE
+            && Files.notExists(config.get(TlsOptions.SPIFFE_SOCKET))
         ? Optional.of(
             ("the SPIFFE socket %s does not exist: start the agent, or set %s or %s;"
                     + " \"assetmanagerd dev\" runs a test cluster")
-                .formatted(security.spiffeSocket(), TlsOptions.SPIFFE_SOCKET, TlsOptions.TLS_MODE))
+                .formatted(
+                    config.get(TlsOptions.SPIFFE_SOCKET),
+                    TlsOptions.SPIFFE_SOCKET,
+                    TlsOptions.TLS_MODE))
         : Optional.empty();
   }
 
-  private static TlsIdentitySource files(NodeConfig.Security security, Scheduler scheduler)
+  private static TlsIdentitySource files(NodeConfig config, Scheduler scheduler)
       throws StartException {
-    TlsFiles.Source own = file(TlsOptions.TLS_CERT_FILE, security.certFile());
+    TlsFiles.Source own = file(config, TlsOptions.TLS_CERT_FILE);
     try {
       return FileTlsIdentity.open(
           new TlsFiles(
               own,
-              file(TlsOptions.TLS_KEY_FILE, security.keyFile()),
-              security.caFile().isEmpty() ? own : file(TlsOptions.TLS_CA_FILE, security.caFile())),
+              file(config, TlsOptions.TLS_KEY_FILE),
+              config.find(TlsOptions.TLS_CA_FILE).isEmpty()
+                  ? own
+                  : file(config, TlsOptions.TLS_CA_FILE)),
           scheduler);
     } catch (TlsFileException e) {
       throw new StartException(String.valueOf(e.getMessage()), e);
     }
   }
 
-  private static TlsFiles.Source file(Option<Path> option, Optional<Path> path) {
-    return new TlsFiles.Source(option.variable(), path.orElseThrow());
+  private static TlsFiles.Source file(NodeConfig config, Option<Path> option) {
+    return new TlsFiles.Source(option.variable(), config.get(option));
   }
 
   /** Prevents a node from serving a network without encryption by mistake. */
@@ -170,10 +175,9 @@ public final class TlsSetup implements AutoCloseable {
         Stream.of(
                 config.api().host(),
                 config
-                    .values()
                     .find(AgentOptions.AGENT_PEER_ADDRESS)
                     .map(HostPort::host)
-                    .orElse(config.cluster().raftAddress()))
+                    .orElse(config.raftAddress()))
             .distinct()
             .filter(host -> !Endpoint.isLoopback(host))
             .toList();
@@ -183,7 +187,7 @@ public final class TlsSetup implements AutoCloseable {
     String danger =
         "%s is disabled: whoever reaches %s can read and change everything without authentication"
             .formatted(TlsOptions.TLS_MODE, String.join(" or ", hosts));
-    if (!config.security().plainTextAllowed()) {
+    if (!config.get(TlsOptions.ALLOW_PLAIN_TEXT)) {
       throw new StartException(
           "%s; set up TLS, listen only on 127.0.0.1 (%s), or set %s=true to allow it"
               .formatted(

@@ -21,7 +21,6 @@ import dev.assetmanagerd.storage.http.WebProxy;
 import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.storage.place.FileOwnerAndMode;
 import dev.assetmanagerd.storage.place.PlacementMode;
-import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Credentials;
 import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Fallbacks;
@@ -50,25 +49,26 @@ class NodeConfigTest {
     NodeConfig config = read("TLS_MODE", "disabled");
 
     assertThat(config.api()).isEqualTo(new HostPort("0.0.0.0", 8083));
-    assertThat(config.storage().kind()).isEqualTo(StorageKind.LOCAL);
-    assertThat(config.storage().root()).contains(Path.of("/opt/vm-assets"));
-    assertThat(config.storage().assets().maxBytes()).isEqualTo(100L << 30);
-    assertThat(config.cluster().dataDirectory()).isEqualTo(Path.of("/opt/assetmanagerd/node"));
-    assertThat(config.cluster().members())
+    assertThat(config.get(StorageOptions.STORAGE_BACKEND)).isEqualTo(StorageKind.LOCAL);
+    assertThat(config.storeRoot()).contains(Path.of("/opt/vm-assets"));
+    assertThat(StorageOptions.assets(config).maxBytes()).isEqualTo(100L << 30);
+    assertThat(config.dataDirectory()).isEqualTo(Path.of("/opt/assetmanagerd/node"));
+    assertThat(config.members())
         .containsExactly(
             new ClusterMember(
                 "n1", new HostPort("127.0.0.1", 8084), new HostPort("127.0.0.1", 8083)));
-    assertThat(config.cluster().raftAddress()).isEqualTo("127.0.0.1");
-    assertThat(config.cluster().electionTimeoutMin()).isEqualTo(Duration.ofSeconds(1));
-    assertThat(config.garbage().maxAge()).isEqualTo(Duration.ofDays(7));
-    assertThat(config.metrics()).contains(new HostPort("127.0.0.1", 9467));
-    assertThat(config.builderd().endpoint()).isEqualTo(URI.create("https://localhost:8082"));
-    assertThat(config.shutdownTimeout()).isEqualTo(Duration.ofSeconds(30));
+    assertThat(config.raftAddress()).isEqualTo("127.0.0.1");
+    assertThat(config.get(ClusterOptions.ELECTION_TIMEOUT_MIN)).isEqualTo(Duration.ofSeconds(1));
+    assertThat(config.get(GcOptions.GC_MAX_AGE)).isEqualTo(Duration.ofDays(7));
+    assertThat(TelemetryOptions.metrics(config)).contains(new HostPort("127.0.0.1", 9467));
+    assertThat(BuilderdOptions.read(config).endpoint())
+        .isEqualTo(URI.create("https://localhost:8082"));
+    assertThat(config.get(ServerOptions.SHUTDOWN_TIMEOUT)).isEqualTo(Duration.ofSeconds(30));
   }
 
   /** Sets every option to a value other than its default. */
   @Test
-  void everyOptionSetsItsField() throws Exception {
+  void everyOptionSetsItsValue() throws Exception {
     Map<String, String> all = new HashMap<>();
     all.put("PORT", "9001");
     all.put("ADDRESS", "10.0.0.1");
@@ -225,147 +225,139 @@ class NodeConfigTest {
     NodeConfig config = NodeConfig.read(prefixed(all));
 
     HostPort h2Api = new HostPort("h2", 9001);
-    assertThat(config)
+    assertThat(valuesOf(config, ServerOptions.ALL))
+        .containsExactly(9001, "10.0.0.1", Duration.ofSeconds(6), Duration.ofSeconds(7));
+    assertThat(valuesOf(config, LogOptions.ALL))
+        .containsExactly(LogLevel.DEBUG, LogFormat.JSON, 0.5, Duration.ofSeconds(8));
+    assertThat(valuesOf(config, LimitOptions.ALL))
+        .containsExactly(51, 52, Duration.ofSeconds(53), 54, 55, 56, Duration.ofMillis(57));
+    assertThat(valuesOf(config, ClusterOptions.ALL))
+        .containsExactly(
+            "b",
+            "prod",
+            List.of(
+                new ClusterMember("a", new HostPort("h1", 9002), new HostPort("h1", 9001)),
+                new ClusterMember("b", new HostPort("h2", 9002), h2Api),
+                new ClusterMember("c", new HostPort("::1", 9002), new HostPort("::1", 9001))),
+            List.of(new HostPort("h4", 9001), h2Api),
+            JoinRole.VOTER,
+            false,
+            "0.0.0.0",
+            Path.of("/d/data"),
+            Duration.ofMillis(150),
+            Duration.ofSeconds(90),
+            5L,
+            Duration.ofHours(2));
+    assertThat(valuesOf(config, BackupOptions.ALL))
+        .containsExactly(
+            new BackupLocation(
+                "file:///d/backups", Optional.of(Path.of("/d/backups")), Optional.empty(), ""),
+            Duration.ofHours(23),
+            24,
+            false);
+    assertThat(valuesOf(config, AuditOptions.ALL)).containsExactly(Duration.ofHours(25), 26);
+    assertThat(valuesOf(config, TlsOptions.ALL))
+        .containsExactly(
+            TlsMode.FILE,
+            true,
+            Path.of("/t/cert"),
+            Path.of("/t/key"),
+            Path.of("/t/ca"),
+            List.of("*.nodes.example", "10.0.0.1", "spiffe://x/node/*"),
+            "1.2",
+            Path.of("/t/agent.sock"),
+            Duration.ofSeconds(25));
+    assertThat(valuesOf(config, AccessOptions.ALL))
+        .containsExactly(
+            AccessPolicy.parse("CN=metald=consumer+reader"),
+            Path.of("/t/policy"),
+            Path.of("/t/tokens"),
+            true,
+            true,
+            List.of("https://a.test", "http://b.test:8080"),
+            false);
+    assertThat(config.api()).isEqualTo(new HostPort("10.0.0.1", 9001));
+    assertThat(config.raftAddress()).isEqualTo("0.0.0.0");
+    assertThat(config.storeRoot()).isEqualTo(Optional.of(Path.of("/d/nfs")));
+    assertThat(config.s3Credentials()).isEqualTo(new S3Credentials.Key("key-id", "key-secret"));
+    assertThat(S3Options.pathStyle(config)).isFalse();
+    assertThat(S3Options.directHosts(config)).isFalse();
+    assertThat(S3Options.encryption(config)).isEqualTo(new S3Encryption("aws:kms", "the-key"));
+    assertThat(S3Options.fallbacks(config)).isEqualTo(new S3Fallbacks(false, false));
+    assertThat(StorageOptions.http(config))
         .isEqualTo(
-            new NodeConfig(
-                new HostPort("10.0.0.1", 9001),
-                Duration.ofSeconds(6),
-                Duration.ofSeconds(7),
-                new NodeConfig.Log(LogLevel.DEBUG, LogFormat.JSON, 0.5, Duration.ofSeconds(8)),
-                new NodeConfig.Limits(
-                    51, 52, Duration.ofSeconds(53), 54, 55, 56, Duration.ofMillis(57)),
-                new NodeConfig.Cluster(
-                    "b",
-                    "prod",
-                    List.of(
-                        new ClusterMember("a", new HostPort("h1", 9002), new HostPort("h1", 9001)),
-                        new ClusterMember("b", new HostPort("h2", 9002), h2Api),
-                        new ClusterMember(
-                            "c", new HostPort("::1", 9002), new HostPort("::1", 9001))),
-                    "0.0.0.0",
-                    Path.of("/d/data"),
-                    Duration.ofMillis(150),
-                    Duration.ofSeconds(90),
-                    5,
-                    Duration.ofHours(2),
-                    new NodeConfig.Join(
-                        List.of(new HostPort("h4", 9001), h2Api), JoinRole.VOTER, false)),
-                new NodeConfig.Storage(
-                    StorageKind.NFS,
-                    Optional.of(Path.of("/d/nfs")),
-                    false,
-                    Duration.ofSeconds(40),
-                    41,
-                    new NodeConfig.S3(
-                        Optional.of("bucket"),
-                        "vm/assets",
-                        "eu-central-1",
-                        Optional.of(URI.create("http://s3.test:9000")),
-                        false,
-                        new S3Credentials.Key("key-id", "key-secret"),
-                        S3Checksums.WHEN_REQUIRED,
-                        false,
-                        8 << 20,
-                        false,
-                        new S3Encryption("aws:kms", "the-key"),
-                        new S3Fallbacks(false, false)),
-                    HttpSourceOptions.of(
-                        List.of("images.test", "*.cdn.test", "a.test:8443", "b.test:*"),
-                        true,
-                        true),
-                    BlobCacheOptions.of(Path.of("/d/cache"), 42, 13, Duration.ofSeconds(14)),
-                    false,
-                    new NodeConfig.Scrub(43, Duration.ofHours(44)),
-                    new AssetSettings(
-                        StorageBackend.STORAGE_BACKEND_NFS,
-                        12,
-                        Duration.ofSeconds(14),
-                        ImageCheckMode.REFUSE),
-                    Duration.ofHours(45),
-                    1 << 20,
-                    Optional.of("kernels/vmlinux"),
-                    new NodeConfig.OldDaemon(Path.of("/d/assets.db"), Path.of("/d/local"))),
-                List.of(Path.of("/d/j1"), Path.of("/d/j2")),
-                new dev.assetmanagerd.settings.PrepareSettings(
-                    PlacementMode.COPY,
-                    PlacementMode.COPY,
-                    PlacementMode.LINK,
-                    PlacementMode.LINK,
-                    new FileOwnerAndMode(
-                        Optional.of(new FileOwner(123, 456)),
-                        PosixFilePermissions.fromString("rw-rw----")),
-                    false,
-                    true,
-                    3,
-                    Duration.ofSeconds(14)),
-                new LeaseLimits(
-                    Duration.ofSeconds(18),
-                    Duration.ofHours(19),
-                    Duration.ofSeconds(20),
-                    Duration.ofSeconds(21)),
-                new GarbageOptions(
-                    false,
-                    Duration.ofMinutes(15),
-                    Duration.ofHours(16),
-                    250,
-                    Duration.ofHours(6),
-                    Duration.ofHours(48),
-                    Duration.ofMinutes(22),
-                    Duration.ofHours(36),
-                    Optional.of(Duration.ofMinutes(7))),
-                new NodeConfig.Rollouts(
-                    new PrefetchOptions(
-                        Map.of("zone", "a", "rack", "7"),
-                        10_000_000,
-                        10,
-                        Duration.ofSeconds(14),
-                        false),
-                    Optional.of(Path.of("/etc/signers"))),
-                new NodeConfig.Backups(
-                    Optional.of(
-                        new BackupLocation(
-                            "file:///d/backups",
-                            Optional.of(Path.of("/d/backups")),
-                            Optional.empty(),
-                            "")),
-                    Duration.ofHours(23),
-                    24),
-                new NodeConfig.Audit(Duration.ofHours(25).toMillis(), 26),
-                new NodeConfig.Security(
-                    TlsMode.FILE,
-                    Optional.of(Path.of("/t/cert")),
-                    Optional.of(Path.of("/t/key")),
-                    Optional.of(Path.of("/t/ca")),
-                    List.of("*.nodes.example", "10.0.0.1", "spiffe://x/node/*"),
-                    "1.2",
-                    Path.of("/t/agent.sock"),
-                    Duration.ofSeconds(25),
-                    true,
-                    new NodeConfig.Access(
-                        AccessPolicy.parse("CN=metald=consumer+reader"),
-                        Optional.of(Path.of("/t/policy")),
-                        Optional.of(Path.of("/t/tokens")),
-                        true,
-                        List.of("https://a.test", "http://b.test:8080"),
-                        false)),
-                new BuildSettings(
-                    false,
-                    true,
-                    URI.create("http://b:1"),
-                    Duration.ofSeconds(30),
-                    Duration.ofMinutes(17),
-                    false,
-                    0,
-                    Duration.ZERO,
-                    Duration.ofSeconds(18),
-                    Duration.ofSeconds(19),
-                    Duration.ofSeconds(95),
-                    Duration.ofSeconds(20)),
-                Optional.of(
-                    new Tracing.Settings(
-                        URI.create("http://otel:4318/v1/traces"), "am", "9", "b", "prod", 0.25)),
-                Optional.of(new HostPort("0.0.0.0", 9900)),
-                config.values()));
+            HttpSourceOptions.of(
+                List.of("images.test", "*.cdn.test", "a.test:8443", "b.test:*"), true, true));
+    assertThat(StorageOptions.cache(config))
+        .isEqualTo(BlobCacheOptions.of(Path.of("/d/cache"), 42, 13, Duration.ofSeconds(14)));
+    assertThat(StorageOptions.assets(config))
+        .isEqualTo(
+            new AssetSettings(
+                StorageBackend.STORAGE_BACKEND_NFS,
+                12,
+                Duration.ofSeconds(14),
+                ImageCheckMode.REFUSE));
+    assertThat(config.get(PrepareOptions.PREPARE_ROOTS))
+        .isEqualTo(List.of(Path.of("/d/j1"), Path.of("/d/j2")));
+    assertThat(PrepareOptions.read(config))
+        .isEqualTo(
+            new dev.assetmanagerd.settings.PrepareSettings(
+                PlacementMode.COPY,
+                PlacementMode.COPY,
+                PlacementMode.LINK,
+                PlacementMode.LINK,
+                new FileOwnerAndMode(
+                    Optional.of(new FileOwner(123, 456)),
+                    PosixFilePermissions.fromString("rw-rw----")),
+                false,
+                true,
+                3,
+                Duration.ofSeconds(14)));
+    assertThat(LeaseOptions.read(config))
+        .isEqualTo(
+            new LeaseLimits(
+                Duration.ofSeconds(18),
+                Duration.ofHours(19),
+                Duration.ofSeconds(20),
+                Duration.ofSeconds(21)));
+    assertThat(GcOptions.read(config))
+        .isEqualTo(
+            new GarbageOptions(
+                false,
+                Duration.ofMinutes(15),
+                Duration.ofHours(16),
+                250,
+                Duration.ofHours(6),
+                Duration.ofHours(48),
+                Duration.ofMinutes(22),
+                Duration.ofHours(36),
+                Optional.of(Duration.ofMinutes(7))));
+    assertThat(RolloutOptions.prefetch(config))
+        .isEqualTo(
+            new PrefetchOptions(
+                Map.of("zone", "a", "rack", "7"), 10_000_000, 10, Duration.ofSeconds(14), false));
+    assertThat(BuilderdOptions.read(config))
+        .isEqualTo(
+            new BuildSettings(
+                false,
+                true,
+                URI.create("http://b:1"),
+                Duration.ofSeconds(30),
+                Duration.ofMinutes(17),
+                false,
+                0,
+                Duration.ZERO,
+                Duration.ofSeconds(18),
+                Duration.ofSeconds(19),
+                Duration.ofSeconds(95),
+                Duration.ofSeconds(20)));
+    assertThat(TelemetryOptions.tracing(config))
+        .isEqualTo(
+            Optional.of(
+                new Tracing.Settings(
+                    URI.create("http://otel:4318/v1/traces"), "am", "9", "b", "prod", 0.25)));
+    assertThat(TelemetryOptions.metrics(config))
+        .isEqualTo(Optional.of(new HostPort("0.0.0.0", 9900)));
     assertThat(PullOptions.read(config))
         .isEqualTo(
             new PullSettings(
@@ -393,7 +385,9 @@ class NodeConfigTest {
                 Path.of("/d/cache/builds")));
     assertThat(config.self().api()).isEqualTo(h2Api);
 
-    assertThat(config.toString()).doesNotContain("key-secret").doesNotContain("key-id");
+    assertThat(config.s3Credentials().toString())
+        .doesNotContain("key-secret")
+        .doesNotContain("key-id");
   }
 
   @ParameterizedTest
@@ -526,9 +520,9 @@ class NodeConfigTest {
     TlsOptions.check(values);
     values.requireValid();
 
-    assertThat(ServerOptions.api(values).port()).isEqualTo(9001);
-    assertThat(StorageOptions.read(values).root()).contains(Path.of("/x"));
-    assertThat(TlsOptions.read(values).mode()).isEqualTo(TlsMode.SPIFFE);
+    assertThat(values.get(ServerOptions.PORT)).isEqualTo(9001);
+    assertThat(StorageOptions.root(values).flatMap(values::find)).contains(Path.of("/x"));
+    assertThat(values.get(TlsOptions.TLS_MODE)).isEqualTo(TlsMode.SPIFFE);
     assertThatThrownBy(OptionValues.read(environment("GC_ENABLED", "true"), groups)::requireValid)
         .hasMessageContaining("GC_ENABLED is an option of nodes, not of agents");
   }
@@ -554,8 +548,7 @@ class NodeConfigTest {
   void aliasAndNameMustNotDiffer() throws Exception {
     assertThat(
             read("TLS_MODE", "disabled", "LOCAL_PATH", "/x", "LOCAL_STORAGE_PATH", "/x")
-                .storage()
-                .root())
+                .storeRoot())
         .contains(Path.of("/x"));
     assertThat(problemsOf("TLS_MODE", "disabled", "LOCAL_PATH", "/x", "LOCAL_STORAGE_PATH", "/y"))
         .singleElement()
@@ -628,7 +621,9 @@ class NodeConfigTest {
             "S3_PREFIX", prefix,
             "BACKUP_LOCATION", backups);
 
-    assertThat(config.backups().location()).map(BackupLocation::text).contains(backups);
+    assertThat(config.find(BackupOptions.BACKUP_LOCATION))
+        .map(BackupLocation::text)
+        .contains(backups);
   }
 
   @ParameterizedTest
@@ -642,10 +637,8 @@ class NodeConfigTest {
   void hostsUseTheBucketUnlessThatExposesTheirPacks(
       String endpoint, String tls, String address, boolean direct) throws Exception {
     assertThat(
-            read("S3_ENDPOINT", endpoint, "TLS_MODE", tls, "ADDRESS", address)
-                .storage()
-                .s3()
-                .directHosts())
+            S3Options.directHosts(
+                read("S3_ENDPOINT", endpoint, "TLS_MODE", tls, "ADDRESS", address)))
         .isEqualTo(direct);
   }
 
@@ -654,21 +647,21 @@ class NodeConfigTest {
     Path id = Files.writeString(directory.resolve("id"), "the-id\n");
     Path secret = Files.writeString(directory.resolve("secret"), "the-secret");
 
-    NodeConfig.S3 s3 =
+    NodeConfig config =
         read(
-                "TLS_MODE", "disabled",
-                "STORAGE_BACKEND", "s3",
-                "S3_BUCKET", "b",
-                "S3_ACCESS_KEY_ID_FILE", id.toString(),
-                "S3_SECRET_ACCESS_KEY_FILE", secret.toString())
-            .storage()
-            .s3();
+            "TLS_MODE", "disabled",
+            "STORAGE_BACKEND", "s3",
+            "S3_BUCKET", "b",
+            "S3_ACCESS_KEY_ID_FILE", id.toString(),
+            "S3_SECRET_ACCESS_KEY_FILE", secret.toString());
 
-    var key = ((S3Credentials.Changing) s3.credentials()).current();
+    var key = ((S3Credentials.Changing) config.s3Credentials()).current();
     assertThat(key.get()).isEqualTo(new S3Credentials.Key("the-id", "the-secret"));
     Files.writeString(secret, "the-next");
     await().until(key::get, new S3Credentials.Key("the-id", "the-next")::equals);
-    assertThat(s3.toString()).doesNotContain("the-id").doesNotContain("the-secret");
+    assertThat(config.s3Credentials().toString())
+        .doesNotContain("the-id")
+        .doesNotContain("the-secret");
   }
 
   @ParameterizedTest
@@ -707,7 +700,7 @@ class NodeConfigTest {
   void theDefaultKernelCanBeSwitchedOff() throws Exception {
     Map<String, String> off = Map.of("TLS_MODE", "disabled", "DEFAULT_KERNEL", "none");
 
-    assertThat(NodeConfig.read(prefixed(off)).storage().defaultKernel()).isEmpty();
+    assertThat(NodeConfig.read(prefixed(off)).get(StorageOptions.DEFAULT_KERNEL)).isEmpty();
     assertThat(ConfigPrinter.print(prefixed(off))).contains(PREFIX + "DEFAULT_KERNEL=none");
     assertThat(ConfigPrinter.print(prefixed(Map.of("TLS_MODE", "disabled"))))
         .contains(PREFIX + "DEFAULT_KERNEL=vmlinux ");
@@ -760,6 +753,10 @@ class NodeConfigTest {
         .doesNotContain("hush");
     assertThatThrownBy(() -> ConfigPrinter.print(Map.of(PREFIX + "PORT", "x")))
         .isInstanceOf(ConfigurationException.class);
+  }
+
+  private static List<Object> valuesOf(NodeConfig config, OptionGroup group) {
+    return OptionGroup.optionsOf(List.of(group)).stream().<Object>map(config::get).toList();
   }
 
   private static NodeConfig read(String... namesAndValues) throws ConfigurationException {

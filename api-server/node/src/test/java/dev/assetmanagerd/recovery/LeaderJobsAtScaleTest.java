@@ -8,6 +8,7 @@ import dev.assetmanagerd.audit.AuditRetention;
 import dev.assetmanagerd.backup.BackupFeature;
 import dev.assetmanagerd.backup.BackupSettings;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.scrub.Scrub;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
@@ -155,7 +156,7 @@ class LeaderJobsAtScaleTest {
     AuditRetention.start(node, AuditPolicy.EVERYTHING);
     new Scrub(
             node,
-            config.storage().assets(),
+            StorageOptions.assets(config),
             Duration.ofMinutes(10),
             fleet.countedStore,
             RemoteAssetSources.none(),

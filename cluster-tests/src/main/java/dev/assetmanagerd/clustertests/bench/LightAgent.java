@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.process.FailPoints;
@@ -49,7 +50,8 @@ final class LightAgent implements AutoCloseable {
     HostPort peer = config.peerAddress().orElseThrow();
     address = peer.toString();
     peerAddress = new InetSocketAddress(peer.host(), peer.port());
-    ReadyCopies copies = parts.add(new ReadyCopies(config.common().prepareRoots()));
+    ReadyCopies copies =
+        parts.add(new ReadyCopies(config.common().get(PrepareOptions.PREPARE_ROOTS)));
     HostAgent agent =
         new HostAgent(
             config.settings(),
@@ -59,7 +61,8 @@ final class LightAgent implements AutoCloseable {
                 new Scheduler(),
                 BootId.current(),
                 Map.of(),
-                new FilePlacer(config.common().prepareRoots(), Clock.systemUTC(), copies),
+                new FilePlacer(
+                    config.common().get(PrepareOptions.PREPARE_ROOTS), Clock.systemUTC(), copies),
                 SignatureCheck.none(),
                 new Meters(new CompositeMeterRegistry()),
                 FailPoints.off(),

@@ -68,7 +68,7 @@ public final class AgentCommand extends DaemonCommand {
     Path path = Path.of(environment.getOrDefault(RUNTIME_DIRECTORY, ""), "handover");
     ShutdownUploads lastUploads =
         new ShutdownUploads(
-            config.common().values().get(AgentOptions.STOP_UPLOAD_TIME),
+            config.common().get(AgentOptions.STOP_UPLOAD_TIME),
             Optional.ofNullable(environment.get(RUNTIME_DIRECTORY)).map(Path::of));
     extraStopTime = lastUploads.limit();
     return serve(

@@ -16,8 +16,14 @@ import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.cluster.peer.connection.PeerConnection;
 import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.LimitOptions;
+import dev.assetmanagerd.config.LogOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.config.ServerOptions;
+import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.http.AssetRoutes;
@@ -207,9 +213,10 @@ public final class AgentServer implements DaemonCommand.Running {
     ServerBuilder builder =
         HttpServers.secured(inherits ? FREE_PORT : config.api(), security)
             .gracefulShutdownTimeout(
-                Comparators.min(QUIET_PERIOD, config.shutdownTimeout()), config.shutdownTimeout())
+                Comparators.min(QUIET_PERIOD, config.get(ServerOptions.SHUTDOWN_TIMEOUT)),
+                config.get(ServerOptions.SHUTDOWN_TIMEOUT))
             .decorator(HttpServers.closingConnections(() -> quiescing || checks.isStopping()));
-    HttpServers.limit(builder, config.limits(), refusals);
+    HttpServers.limit(builder, config, refusals);
     rpc.bindTo(builder);
     new AssetRoutes(rpc.httpService(), Packing.PACKING_ZEROS).bindTo(builder);
     pages.bindTo(builder);
@@ -242,9 +249,10 @@ public final class AgentServer implements DaemonCommand.Running {
       throws StartException {
     SignatureCheck signatures = SignaturePolicyLoader.open(config, scheduler, parts);
     signatures.registerMetrics(metrics.meters());
-    ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
+    ReadyCopies copies = parts.add(new ReadyCopies(config.get(PrepareOptions.PREPARE_ROOTS)));
     copies.start();
-    FilePlacer placement = new FilePlacer(config.prepareRoots(), scheduler.clock(), copies);
+    FilePlacer placement =
+        new FilePlacer(config.get(PrepareOptions.PREPARE_ROOTS), scheduler.clock(), copies);
     HostAgent agent;
     try {
       agent =
@@ -269,11 +277,11 @@ public final class AgentServer implements DaemonCommand.Running {
     if (!scratch) { // operators would take its lines in the log for those of their own roots
       PrepareRootCheck.registerShortcuts(
           PrepareRootCheck.check(
-              placement, List.of(settings.cache().directory()), config.prepare()),
+              placement, List.of(settings.cache().directory()), PrepareOptions.read(config)),
           metrics.meters());
     }
     Map<String, Path> volumes = new LinkedHashMap<>(Map.of("cache", settings.cache().directory()));
-    config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
+    config.get(PrepareOptions.PREPARE_ROOTS).forEach(root -> volumes.put("prepare:" + root, root));
     metrics.disks(volumes, scheduler);
     scrub(agent.cache());
     return agent;
@@ -281,9 +289,8 @@ public final class AgentServer implements DaemonCommand.Running {
 
   /** A damaged file is set aside, and fetched again when a VM or a channel wants it. */
   private void scrub(BlobCache cache) {
-    NodeConfig.Scrub options = config.storage().scrub();
-    if (options.bytesPerSecond() > 0) {
-      ScrubRateLimiter rate = ScrubRateLimiter.of(options.bytesPerSecond());
+    if (config.get(StorageOptions.SCRUB_RATE) > 0) {
+      ScrubRateLimiter rate = ScrubRateLimiter.of(config.get(StorageOptions.SCRUB_RATE));
       CacheScrub scrub =
           new CacheScrub(
               cache,
@@ -291,21 +298,24 @@ public final class AgentServer implements DaemonCommand.Running {
               rate,
               new ScrubCounters(),
               scheduler.clock(),
-              options.interval());
+              config.get(StorageOptions.SCRUB_INTERVAL));
       parts
           .add(scheduler.thread("scrub-cache"))
-          .start("scrub-cache", CacheScrub.rounds(options.interval()), job -> scrub.run());
+          .start(
+              "scrub-cache",
+              CacheScrub.rounds(config.get(StorageOptions.SCRUB_INTERVAL)),
+              job -> scrub.run());
       parts.add(rate); // closed first, so that the rounds do not wait for it
     }
   }
 
   /** The interceptors have the order of a node's InterceptorChain. */
   private RpcServer api(HostAgent agent, TlsSetup security, Metrics metrics, Executor threads) {
-    Tracing tracing = parts.add(Tracing.start(config.tracing()));
+    Tracing tracing = parts.add(Tracing.start(TelemetryOptions.tracing(config)));
     var limits =
         new ClientCallLimiter(
-            config.limits().clientCalls(),
-            config.limits().clientRate(),
+            config.get(LimitOptions.MAX_CLIENT_CALLS),
+            config.get(LimitOptions.MAX_CLIENT_RATE),
             Ticker.systemTicker(),
             refusals);
     CallMetrics.bind(limits, metrics.meters());
@@ -315,8 +325,8 @@ public final class AgentServer implements DaemonCommand.Running {
             metrics.calls(),
             security.access(),
             new CallLog(
-                config.log().calls(),
-                config.log().slowCall(),
+                config.get(LogOptions.LOG_CALLS),
+                config.get(LogOptions.LOG_SLOW_CALLS),
                 System::nanoTime,
                 new Random()::nextDouble),
             limits,
@@ -343,7 +353,7 @@ public final class AgentServer implements DaemonCommand.Running {
   private void servePeers(HostPort address, HostAgent agent, TlsSetup security, Executor threads)
       throws StartException {
     ServerBuilder builder = HttpServers.secured(address, security);
-    HttpServers.limit(builder, config.limits(), refusals);
+    HttpServers.limit(builder, config, refusals);
     RpcServer.builder()
         .threads((method, request) -> threads)
         .interceptOwn(security.access())
@@ -359,9 +369,10 @@ public final class AgentServer implements DaemonCommand.Running {
     Objects.requireNonNull(host).start();
     socket.acceptInto(Objects.requireNonNull(acceptor));
     // The first drain makes no new caller wait. The second is for those accepted meanwhile.
-    parts.add(() -> kept.drain(Comparators.min(LAST_DRAIN, config.shutdownTimeout())));
+    parts.add(
+        () -> kept.drain(Comparators.min(LAST_DRAIN, config.get(ServerOptions.SHUTDOWN_TIMEOUT))));
     parts.add(socket::pause);
-    parts.add(() -> kept.drain(config.shutdownTimeout()));
+    parts.add(() -> kept.drain(config.get(ServerOptions.SHUTDOWN_TIMEOUT)));
     log.info("agent {} listens on {}, a socket from systemd", hostId, socket.address());
   }
 

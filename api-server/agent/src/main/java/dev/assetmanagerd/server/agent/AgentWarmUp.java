@@ -26,6 +26,7 @@ import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.server.daemon.HttpServers;
 import dev.assetmanagerd.setup.ResourceCloser;
@@ -98,7 +99,7 @@ public final class AgentWarmUp {
    */
   static void loadConfiguredParts(NodeConfig config) throws StartException {
     try (ResourceCloser parts = new ResourceCloser()) {
-      parts.add(Tracing.start(config.tracing()));
+      parts.add(Tracing.start(TelemetryOptions.tracing(config)));
       TlsSetup security = parts.add(TlsSetup.open(config, new Scheduler()));
       int port = startNode(HttpServers.secured(FREE_PORT, security), parts);
       PeerConnection channel =

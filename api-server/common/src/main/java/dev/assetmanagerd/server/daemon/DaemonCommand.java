@@ -3,8 +3,10 @@ package dev.assetmanagerd.server.daemon;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.LogFormat;
+import dev.assetmanagerd.config.LogOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.ProcessEnvironment;
+import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.Logging;
 import dev.assetmanagerd.process.ParentProcess;
@@ -83,7 +85,7 @@ public abstract class DaemonCommand implements Callable<Integer> {
   @SuppressWarnings("try") // the server only has to be closed
   protected final int serve(
       NodeConfig config, Path directory, Map<String, String> environment, Starter starter) {
-    configureLog(config.log());
+    configureLog(config);
     ConfigPrinter.withoutEffect(environment).forEach(log::warn);
     FailPoints failPoints;
     try {
@@ -95,8 +97,8 @@ public abstract class DaemonCommand implements Callable<Integer> {
     CompletableFuture<Stop> stop = toldToStop();
     Duration stopBound =
         config
-            .shutdownDelay()
-            .plus(config.shutdownTimeout())
+            .get(ServerOptions.SHUTDOWN_DELAY)
+            .plus(config.get(ServerOptions.SHUTDOWN_TIMEOUT))
             .plus(extraStopTime())
             .plus(STOP_GRACE);
     haltIfNotStoppedIn(stopBound, stop);
@@ -121,10 +123,11 @@ public abstract class DaemonCommand implements Callable<Integer> {
     return Duration.ZERO;
   }
 
-  private static void configureLog(NodeConfig.Log log) {
-    Logging.configure(log.level().name());
-    boolean forPrograms = log.format() == LogFormat.AUTO && !Logging.onTerminal();
-    if (log.format() == LogFormat.JSON || forPrograms) {
+  private static void configureLog(NodeConfig config) {
+    LogFormat format = config.get(LogOptions.LOG_FORMAT);
+    Logging.configure(config.get(LogOptions.LOG_LEVEL).name());
+    boolean forPrograms = format == LogFormat.AUTO && !Logging.onTerminal();
+    if (format == LogFormat.JSON || forPrograms) {
       Logging.writeJson();
     }
   }

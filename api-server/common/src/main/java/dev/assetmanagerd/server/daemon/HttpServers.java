@@ -29,9 +29,12 @@ import dev.assetmanagerd.access.LimitKind;
 import dev.assetmanagerd.access.LimitRejectionCounters;
 import dev.assetmanagerd.access.RejectedCertificateLog;
 import dev.assetmanagerd.client.LargeHttp2Frames;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.LimitOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.ResourceCloser;
@@ -218,12 +221,12 @@ public final class HttpServers {
 
   /** Limits the connections of clients. */
   public static void limit(
-      ServerBuilder server, NodeConfig.Limits limits, LimitRejectionCounters refusals) {
+      ServerBuilder server, NodeConfig config, LimitRejectionCounters refusals) {
     server
-        .maxNumConnections(limits.connections())
-        .idleTimeout(limits.idleTimeout())
+        .maxNumConnections(config.get(LimitOptions.MAX_CONNECTIONS))
+        .idleTimeout(config.get(LimitOptions.IDLE_TIMEOUT))
         .childChannelPipelineCustomizer(
-            new ClientConnectionLimiter(limits.clientConnections(), refusals));
+            new ClientConnectionLimiter(config.get(LimitOptions.MAX_CLIENT_CONNECTIONS), refusals));
   }
 
   /**
@@ -261,7 +264,7 @@ public final class HttpServers {
   /** The RPC front of a node or an agent, with its limits. */
   public static RpcServer.Builder api(NodeConfig config, LimitRejectionCounters refusals) {
     return RpcServer.builder()
-        .minBytesPerSecond(config.limits().requestRate())
+        .minBytesPerSecond(config.get(LimitOptions.MIN_REQUEST_RATE))
         .onRefusal(
             limit ->
                 refusals.count(
@@ -271,7 +274,7 @@ public final class HttpServers {
                     }))
         .maxMessageBytes(MAX_MESSAGE_BYTES)
         .maxStreamedMessageBytes(MAX_UPLOAD_MESSAGE_BYTES)
-        .corsOrigins(config.security().access().corsOrigins())
+        .corsOrigins(config.get(AccessOptions.CORS_ORIGINS))
         .corsExposedHeaders(
             "assetmanager-index",
             "assetmanager-leases",
@@ -291,7 +294,7 @@ public final class HttpServers {
   public static void startMetrics(
       NodeConfig config, Metrics metrics, RpcServer rpc, HealthPages pages, ResourceCloser parts)
       throws StartException {
-    Optional<HostPort> address = config.metrics();
+    Optional<HostPort> address = TelemetryOptions.metrics(config);
     if (address.isPresent()) {
       ServerBuilder builder = plain(address.get());
       builder.service("/metrics", metrics.page());

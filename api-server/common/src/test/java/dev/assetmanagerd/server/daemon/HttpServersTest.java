@@ -11,7 +11,9 @@ import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.LimitKind;
 import dev.assetmanagerd.access.LimitRejectionCounters;
+import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
+import dev.assetmanagerd.config.LimitOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import io.netty.handler.codec.http2.Http2FrameTypes;
 import java.io.DataInputStream;
@@ -25,6 +27,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -43,12 +46,18 @@ class HttpServersTest {
   private final Server server = start(Duration.ofMillis(1200));
   private final List<Socket> sockets = new ArrayList<>();
 
-  private Server start(Duration idleTimeout) {
+  HttpServersTest() throws ConfigurationException {}
+
+  private Server start(Duration idleTimeout) throws ConfigurationException {
+    NodeConfig config =
+        NodeConfig.read(
+            Map.of(
+                LimitOptions.MAX_CLIENT_CONNECTIONS.variable(),
+                "" + CLIENT_CONNECTIONS,
+                LimitOptions.IDLE_TIMEOUT.variable(),
+                idleTimeout.toMillis() + "ms"));
     ServerBuilder builder = HttpServers.plain(new HostPort("127.0.0.1", 0));
-    HttpServers.limit(
-        builder,
-        new NodeConfig.Limits(100, CLIENT_CONNECTIONS, idleTimeout, 1, 0, 0, Duration.ofSeconds(1)),
-        refusals);
+    HttpServers.limit(builder, config, refusals);
     Server started =
         builder
             .service("/quick", (context, request) -> HttpResponse.of("quick"))

@@ -24,7 +24,7 @@ public final class SignaturePolicyLoader {
    */
   public static SignatureCheck open(NodeConfig config, Scheduler scheduler, ResourceCloser parts)
       throws StartException {
-    Optional<Path> file = config.rollouts().signaturePolicy();
+    Optional<Path> file = config.find(RolloutOptions.SIGNATURE_POLICY_FILE);
     if (file.isEmpty()) {
       return SignatureCheck.none();
     }

@@ -18,7 +18,12 @@ import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.GcOptions;
+import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
+import dev.assetmanagerd.config.RolloutOptions;
+import dev.assetmanagerd.config.S3Options;
 import dev.assetmanagerd.erasure.ErasedBlobSweep;
 import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.feature.NodeContext;
@@ -138,7 +143,11 @@ record AssetFeature(
     ReadyCopyPolicy ahead =
         node.closeAtStop(
             new ReadyCopyPolicy(
-                ready, files, new ReadyCopyAssetLookup(calls), config.prepare(), node.scheduler()));
+                ready,
+                files,
+                new ReadyCopyAssetLookup(calls),
+                PrepareOptions.read(config),
+                node.scheduler()));
     TransferModule transfers =
         node.closeAtStop(
             new TransferModule(
@@ -155,19 +164,14 @@ record AssetFeature(
         new RecoveryRecordWriter(
             node,
             new StoreOwnership(
-                node,
-                blobs,
-                in.identity(),
-                config.cluster().clusterId(),
-                in.lineage(),
-                in.storePoll()),
+                node, blobs, in.identity(), config.clusterId(), in.lineage(), in.storePoll()),
             blobs,
             assets::backend);
     recoveryRecords.start();
     var garbage =
         new GarbageFeature(
             node,
-            config.garbage(),
+            GcOptions.read(config),
             assets::backend,
             blobs,
             in.transfers().parts(),
@@ -183,22 +187,22 @@ record AssetFeature(
         new RegistryAssetResolver(
             calls,
             leases,
-            config.leases(),
-            config.garbage().maxAge(),
+            LeaseOptions.read(config),
+            config.get(GcOptions.GC_MAX_AGE),
             blobs,
             recoveryRecords::requireResumable,
             node.clock());
     AssetPreparer preparation =
         new AssetPreparer(
             source,
-            new NodePrepareGuard(calls, config.values().get(AccessOptions.CONFINE_VMS)),
+            new NodePrepareGuard(calls, config.get(AccessOptions.CONFINE_VMS)),
             files,
             fetchers,
             in.placement(),
             ahead,
             in.signatures(),
-            config.prepare(),
-            HostProperties.ofThisHost(config.rollouts().prefetch().hostLabels()),
+            PrepareOptions.read(config),
+            HostProperties.ofThisHost(RolloutOptions.prefetch(config).hostLabels()),
             failPoints);
     preparation.registerMetrics(node.meters());
 
@@ -206,9 +210,9 @@ record AssetFeature(
         new AssetRegistration(calls, blobs, in.copies(), content, in.signatures(), assets);
     var reads = new AssetReads(calls, files, assets.fetchTimeout(), localPaths, access);
     var queries = new AssetQueries(calls, in.builds(), failPoints, node.io());
-    var leasing = new AssetLeaseCalls(calls, config.leases());
+    var leasing = new AssetLeaseCalls(calls, LeaseOptions.read(config));
     var deletion =
-        new AssetDeletion(calls, config.garbage().undeleteWindow(), garbage::reap, failPoints);
+        new AssetDeletion(calls, config.get(GcOptions.UNDELETE_WINDOW), garbage::reap, failPoints);
     RpcTable rpcs = node.rpcs();
     rpcs.observed(
         AssetManagerServiceGrpc.getRegisterAssetMethod(),
@@ -241,7 +245,7 @@ record AssetFeature(
 
     PackTransferPresigner direct =
         new PackTransferPresigner(
-            config.storage().s3().directHosts() ? in.transfers().direct() : Optional::empty);
+            S3Options.directHosts(config) ? in.transfers().direct() : Optional::empty);
     SetBlobWriter setBlobs =
         new SetBlobWriter(
             calls,
@@ -256,7 +260,7 @@ record AssetFeature(
             transfers.intake(),
             setBlobs,
             assets,
-            config.leases(),
+            LeaseOptions.read(config),
             in.signatures(),
             recoveryRecords,
             node.clock());
@@ -275,7 +279,7 @@ record AssetFeature(
             node.clock(),
             node.threads(Threads.unqueued("vm-%d", WAITING_THREADS)));
     vms.bindTo(rpcs);
-    new OwnerService(vms, calls, recoveryRecords, config.values().get(AccessOptions.CONFINE_VMS))
+    new OwnerService(vms, calls, recoveryRecords, config.get(AccessOptions.CONFINE_VMS))
         .bindTo(rpcs);
 
     return new AssetFeature(

@@ -5,6 +5,7 @@ import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.cluster.peer.CallDrainGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.LeaseOptions;
+import dev.assetmanagerd.config.LogOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.fleet.AgentClusterIdCheck;
@@ -36,7 +37,7 @@ final class InterceptorChain {
       VmAccessGuard guard) {
     this.access = resources.security().access();
     this.clientCalls = clientCalls;
-    NodeConfig.Log log = resources.config().log();
+    NodeConfig config = resources.config();
     this.interceptors =
         List.of(
             // First, because its span and its request id cover everything that follows.
@@ -46,11 +47,13 @@ final class InterceptorChain {
             // Identifies the caller, whom the next ones need to know.
             access,
             // After the access control, because each line names the caller.
-            new CallLog(log.calls(), log.slowCall(), System::nanoTime, new Random()::nextDouble),
+            new CallLog(
+                config.get(LogOptions.LOG_CALLS),
+                config.get(LogOptions.LOG_SLOW_CALLS),
+                System::nanoTime,
+                new Random()::nextDouble),
             // Before anything is done for the call.
-            new AgentClusterIdCheck(
-                resources.config().cluster().clusterId(),
-                resources.config().values().get(LeaseOptions.CONFINE_HOSTS)),
+            new AgentClusterIdCheck(config.clusterId(), config.get(LeaseOptions.CONFINE_HOSTS)),
             // Before an empty registry can tell an agent that its images do not exist.
             resources.restore(),
             // Before the limits, so that calls that a stopping node refuses do not count.

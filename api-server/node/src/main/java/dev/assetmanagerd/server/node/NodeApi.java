@@ -8,6 +8,8 @@ import dev.assetmanagerd.access.LimitRejectionCounters;
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.cluster.peer.CallDrainGate;
 import dev.assetmanagerd.cluster.peer.LeaderForwarding;
+import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.LimitOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.connect.RpcServer;
 import dev.assetmanagerd.console.ConsolePages;
@@ -65,10 +67,13 @@ final class NodeApi {
       NodeResources resources, NodeRaftMember member, NodeFeatures features, ResourceCloser parts) {
     this.resources = resources;
     this.member = member;
-    NodeConfig.Limits limits = resources.config().limits();
+    NodeConfig config = resources.config();
     var clientCalls =
         new ClientCallLimiter(
-            limits.clientCalls(), limits.clientRate(), Ticker.systemTicker(), refusals);
+            config.get(LimitOptions.MAX_CLIENT_CALLS),
+            config.get(LimitOptions.MAX_CLIENT_RATE),
+            Ticker.systemTicker(),
+            refusals);
     CallMetrics.bind(refusals, member.raft()::writesRefused, resources.metrics().meters());
     CallMetrics.bind(clientCalls, resources.metrics().meters());
     var forwarding =
@@ -83,7 +88,7 @@ final class NodeApi {
             .toList();
     Executor threads = parts.add(new ElasticThreadPool("call", CALL_THREADS));
     this.rpc =
-        path.toOwn(HttpServers.api(resources.config(), refusals))
+        path.toOwn(HttpServers.api(config, refusals))
             .threads(
                 (method, request) -> isBrief(method, features.guard()) ? Runnable::run : threads)
             .addServices(services)
@@ -102,7 +107,6 @@ final class NodeApi {
 
   /** Refuses new calls. Completes when those in flight have ended. */
   CompletableFuture<Void> drain() {
-
     return gate.close();
   }
 
@@ -124,10 +128,10 @@ final class NodeApi {
     ServerBuilder builder =
         HttpServers.secured(config.api(), resources.security())
             .gracefulShutdownTimeout(QUIET_PERIOD, FLUSH_TIMEOUT);
-    HttpServers.limit(builder, config.limits(), refusals);
+    HttpServers.limit(builder, config, refusals);
     rpc.bindTo(builder);
     new AssetRoutes(rpc.httpService(), Packing.PACKING_UNSPECIFIED).bindTo(builder);
-    if (config.security().access().console()) {
+    if (config.get(AccessOptions.CONSOLE_ENABLED)) {
       ConsolePages.bindTo(builder);
     }
     pages.bindTo(builder);

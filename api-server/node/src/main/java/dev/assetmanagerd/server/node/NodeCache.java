@@ -4,8 +4,10 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
+import dev.assetmanagerd.config.GcOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.scrub.Scrub;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
@@ -71,17 +73,18 @@ final class NodeCache {
     }
     BlobCache cache = parts.add(open(config, registry, scheduler));
     CacheMetrics.bind(cache, meters);
-    return new NodeCache(Optional.of(cache), sources(config, parts), config.storage().cachePeers());
+    return new NodeCache(
+        Optional.of(cache), sources(config, parts), config.get(StorageOptions.CACHE_PEERS));
   }
 
   private static boolean isNeeded(NodeConfig config) {
-    return config.storage().kind() != StorageKind.LOCAL
+    return config.get(StorageOptions.STORAGE_BACKEND) != StorageKind.LOCAL
         || config.withNextStore().filter(NodeCache::isNeeded).isPresent()
-        || !config.storage().http().hosts().isEmpty();
+        || !StorageOptions.http(config).hosts().isEmpty();
   }
 
   private static Map<StorageBackend, BlobReader> sources(NodeConfig config, ResourceCloser parts) {
-    HttpSourceOptions http = config.storage().http();
+    HttpSourceOptions http = StorageOptions.http(config);
     if (http.hosts().isEmpty()) {
       return Map.of();
     }
@@ -127,17 +130,16 @@ final class NodeCache {
       AssetSettings assets,
       BlobStore store,
       RemoteAssetSources copies) {
-    NodeConfig.Scrub options = config.storage().scrub();
-    if (options.bytesPerSecond() > 0) {
+    if (config.get(StorageOptions.SCRUB_RATE) > 0) {
       new Scrub(
               node,
               assets,
-              config.garbage().uploadGrace(),
+              config.get(GcOptions.GC_UPLOAD_GRACE),
               store,
               copies,
               cache,
-              options.bytesPerSecond(),
-              options.interval())
+              config.get(StorageOptions.SCRUB_RATE),
+              config.get(StorageOptions.SCRUB_INTERVAL))
           .start();
     }
   }
@@ -149,12 +151,12 @@ final class NodeCache {
    */
   static List<Path> placedFrom(NodeConfig config, BlobStore store) throws StartException {
     List<Path> directories = new ArrayList<>();
-    if (config.storage().kind() == StorageKind.LOCAL) {
+    if (config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.LOCAL) {
       directories.add(store.stagingDirectory());
     }
     if (isNeeded(config)) {
       try {
-        directories.add(Files.createDirectories(config.storage().cache().directory()));
+        directories.add(Files.createDirectories(config.get(StorageOptions.CACHE_DIR)));
       } catch (IOException e) {
         throw new StartException("CACHE_DIR: " + e, e);
       }
@@ -165,7 +167,7 @@ final class NodeCache {
   private static BlobCache open(NodeConfig config, ReplicatedRegistry registry, Scheduler scheduler)
       throws StartException {
     try {
-      return BlobCache.open(config.storage().cache(), leased(registry), scheduler);
+      return BlobCache.open(StorageOptions.cache(config), leased(registry), scheduler);
     } catch (BlobStoreUnavailableException e) {
       throw new StartException("CACHE_DIR: " + e.getMessage(), e);
     }

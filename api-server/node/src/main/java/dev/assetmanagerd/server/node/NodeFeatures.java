@@ -26,8 +26,16 @@ import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.member.MemberStatuses;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.config.AccessOptions;
+import dev.assetmanagerd.config.AuditOptions;
+import dev.assetmanagerd.config.BackupOptions;
+import dev.assetmanagerd.config.BuilderdOptions;
+import dev.assetmanagerd.config.ClusterOptions;
+import dev.assetmanagerd.config.GcOptions;
+import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.PullOptions;
+import dev.assetmanagerd.config.RolloutOptions;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.console.ConsoleService;
 import dev.assetmanagerd.console.RecentMetricSamples;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
@@ -118,7 +126,7 @@ record NodeFeatures(
     ReplicatedRegistry registry = resources.raftTracing().around(raft);
     NodeContext node =
         new NodeContext(
-            config.cluster().nodeId(),
+            config.nodeId(),
             new RegistryAccess(registry, DEFAULT_DEADLINE, resources.io()),
             nodeParts.add(member.leadership()), // closed first, so that all jobs end together
             resources.metrics().meters(),
@@ -130,7 +138,7 @@ record NodeFeatures(
     StoreSelector stores = resources.stores();
     stores.follow(node);
     SwitchingBlobStore blobs = resources.store();
-    AssetSettings assets = config.storage().assets().following(stores::inUse);
+    AssetSettings assets = StorageOptions.assets(config).following(stores::inUse);
     var members = new MemberStatuses(node.nodeId(), raft::peers, member.local(), member.links());
     StoreIdentity identity = blobs.guard(node, members::othersPossiblyWithStore);
     resources.storeHealth().watch(node, members);
@@ -144,10 +152,13 @@ record NodeFeatures(
     var builderd = parts.add(new LazyClientFactory(resources.security()::toServices));
     BuildWaiter builds =
         BuildFeature.start(
-            node, config.builderd(), registrar, builderd, resources.raftTracing().builds());
+            node,
+            BuilderdOptions.read(config),
+            registrar,
+            builderd,
+            resources.raftTracing().builds());
     config
-        .storage()
-        .defaultKernel()
+        .get(StorageOptions.DEFAULT_KERNEL)
         .ifPresent(kernel -> DefaultKernel.start(node, blobs, registrar, kernel));
     var inputs =
         new AssetFeature.Inputs(
@@ -170,7 +181,7 @@ record NodeFeatures(
     ReportingAgents agents = forAssets.prefetch().agents();
     StoreOwnership ownership = forAssets.assets().recoveryRecords().ownership();
     resources.restore().watch(node, ownership);
-    boolean confinesVms = config.values().get(AccessOptions.CONFINE_VMS);
+    boolean confinesVms = config.get(AccessOptions.CONFINE_VMS);
     NodeRevocationsAndErasures.follow(
         node, ownership, resources.security().access().revoked(), copies.cache(), agents::wake);
     var suspects = new SuspectBlobVerifier(node, assets, blobs);
@@ -205,16 +216,19 @@ record NodeFeatures(
     startBackups(node, resources, raft, forAssets.assets().recoveryRecords());
     ClusterFeature.start(
         node,
-        config.cluster().clusterId(),
+        config.clusterId(),
         raft,
         member.local(),
         member.links(),
         resources.security().toNodes(),
         cache.streams(prefetcher),
         resources.logLevels(),
-        config.cluster().replicaCheckInterval());
+        config.get(ClusterOptions.REPLICA_CHECK_INTERVAL));
     AuditRetention.start(
-        node, new AuditPolicy(config.audit().retentionMillis(), config.audit().maxEvents()));
+        node,
+        new AuditPolicy(
+            config.get(AuditOptions.AUDIT_RETENTION).toMillis(),
+            config.get(AuditOptions.AUDIT_MAX_EVENTS)));
     LogIndexOffset offset =
         new LogIndexOffset(raft.lineage(), () -> raft.query(RegistryView::recordedMembers));
     WatchDispatcher watches = startWatches(node, raft, offset);
@@ -239,7 +253,7 @@ record NodeFeatures(
     CompletableFuture<FleetPrefetcher> fleet = new CompletableFuture<>();
     AssetFeature assets =
         AssetFeature.start(node, in, () -> hostClaims.join().restore(), fleet::join);
-    LeaseFeature.bind(node.rpcs(), registry, config.leases());
+    LeaseFeature.bind(node.rpcs(), registry, LeaseOptions.read(config));
     new BuildListService(registry).bindTo(node.rpcs());
     node.closeAtStop(new SearchService(registry)).bindTo(node.rpcs());
     new AuditTrailService(registry).bindTo(node.rpcs());
@@ -248,21 +262,25 @@ record NodeFeatures(
     var readers = in.copies().readers(settings.backend(), in.blobs());
     var imports =
         new ImportService(
-            registry, settings, config.leases(), readers, assets.content(), node.scheduler());
+            registry,
+            settings,
+            LeaseOptions.read(config),
+            readers,
+            assets.content(),
+            node.scheduler());
     node.closeAtStop(imports).bindTo(node.rpcs());
     var prefetch =
         PrefetchFeature.start(
             node,
-            config.rollouts().prefetch(),
+            RolloutOptions.prefetch(config),
             assets.files(),
             assets.ahead(),
             assets.access(),
             links,
-            config.storage().cache().directory().resolve("agents"));
+            config.get(StorageOptions.CACHE_DIR).resolve("agents"));
     fleet.complete(prefetch.fleet());
     hostClaims.complete(
-        new HostClaimRecovery(
-            registry, prefetch.fleet(), config.values().get(AccessOptions.CONFINE_VMS)));
+        new HostClaimRecovery(registry, prefetch.fleet(), config.get(AccessOptions.CONFINE_VMS)));
     ExecutorService inspecting = Threads.unqueued("asset-inspect-%d", 16);
     node.closeAtStop(inspecting::shutdownNow);
     var contents = new AssetContentDetector(assets.files(), settings.check(), inspecting);
@@ -275,8 +293,8 @@ record NodeFeatures(
                 assets.transfers(),
                 assets.files(),
                 settings.fetchTimeout()));
-    LocalBuilds.start(node, config.builderd(), pulls);
-    ImageTagRefresh.start(node, config.builderd(), pulls);
+    LocalBuilds.start(node, BuilderdOptions.read(config), pulls);
+    ImageTagRefresh.start(node, BuilderdOptions.read(config), pulls);
     new ImageService(registry, settings, in.builds(), pulls, contents, prefetch.fleet())
         .bindTo(node.rpcs());
     new ErasureService(registry, settings, prefetch.fleet()).bindTo(node.rpcs());
@@ -289,9 +307,9 @@ record NodeFeatures(
     return new TransferSettings(
         resources.store(),
         resources.store()::direct,
-        config.storage().uploadTtl(),
-        Math.toIntExact(config.storage().uploadPartBytes()),
-        new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.garbage().uploadGrace()));
+        config.get(StorageOptions.UPLOAD_TTL),
+        Math.toIntExact(config.get(StorageOptions.UPLOAD_PART_SIZE)),
+        new UploadLimits(MAX_UPLOADS, UPLOAD_IDLE_TIMEOUT, config.get(GcOptions.GC_UPLOAD_GRACE)));
   }
 
   private static void startBackups(
@@ -303,12 +321,12 @@ record NodeFeatures(
     NodeConfig config = resources.config();
     BackupSettings options =
         new BackupSettings(
-            config.cluster().clusterId(),
+            config.clusterId(),
             raft.lineage(),
             ProgramVersion.text(),
-            config.cluster().dataDirectory().resolve("backup"),
-            config.backups().interval(),
-            config.backups().keep());
+            config.dataDirectory().resolve("backup"),
+            config.get(BackupOptions.BACKUP_INTERVAL),
+            config.get(BackupOptions.BACKUP_KEEP));
 
     try {
       BackupFeature.start(
@@ -319,7 +337,7 @@ record NodeFeatures(
           raft::copyRegistry,
           resources.store(),
           recoveryRecords.ownership(),
-          GarbageFeature.inDoubt(config.garbage(), recoveryRecords),
+          GarbageFeature.inDoubt(GcOptions.read(config), recoveryRecords),
           resources.restore());
     } catch (IOException e) {
       throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
@@ -341,7 +359,7 @@ record NodeFeatures(
 
   private static void startConsole(
       NodeContext node, NodeResources resources, NodeRaftMember member) {
-    if (resources.config().security().access().console()) {
+    if (resources.config().get(AccessOptions.CONSOLE_ENABLED)) {
       var registry = new RegistryAccess(member.raft(), UnaryResponses.DEFAULT_TIMEOUT, node.io());
       var lastHour =
           node.closeAtStop(
@@ -349,11 +367,11 @@ record NodeFeatures(
       NodeConfig config = resources.config();
       var settings =
           GetOverviewResponse.newBuilder()
-              .setClusterId(config.cluster().clusterId())
-              .setNodeId(config.cluster().nodeId())
-              .setUndeleteSeconds(config.garbage().undeleteWindow().toSeconds())
-              .setMaxAgeSeconds(config.garbage().maxAge().toSeconds())
-              .setBackupsKept(config.backups().keep())
+              .setClusterId(config.clusterId())
+              .setNodeId(config.nodeId())
+              .setUndeleteSeconds(config.get(GcOptions.UNDELETE_WINDOW).toSeconds())
+              .setMaxAgeSeconds(config.get(GcOptions.GC_MAX_AGE).toSeconds())
+              .setBackupsKept(config.get(BackupOptions.BACKUP_KEEP))
               .build();
       var console = node.closeAtStop(new ConsoleService(settings, registry, lastHour));
       console.bindTo(node.plainRpcs());

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.server.node;
 
 import dev.assetmanagerd.cluster.member.ClusterJoin;
+import dev.assetmanagerd.config.ClusterOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinRole;
 import dev.assetmanagerd.config.NodeConfig;
@@ -43,7 +44,7 @@ final class NodeJoin {
   static NodeConfig rebuildIfDue(NodeConfig config, TlsSetup security) throws StartException {
     try {
       new NodeRebuild(config, security.toNodes(), Clock.systemUTC(), log::warn).runIfDamaged();
-      return RejoinMarker.find(config.cluster().dataDirectory())
+      return RejoinMarker.find(config.dataDirectory())
           .map(marker -> marker.applyTo(config))
           .orElse(config);
     } catch (IOException e) {
@@ -54,8 +55,8 @@ final class NodeJoin {
   /** Keeps asking the cluster to admit this node in its configured role, unless it has joined. */
   static void start(NodeResources resources, NodeRaftMember member, ResourceCloser parts) {
     NodeConfig config = resources.config();
-    Path directory = config.cluster().dataDirectory();
-    JoinRole as = config.cluster().join().as();
+    Path directory = config.dataDirectory();
+    JoinRole as = config.get(ClusterOptions.CLUSTER_JOIN_AS);
     if (as == JoinRole.NONE || addresses(config).isEmpty() || !joins(member.raft(), directory)) {
       return;
     }
@@ -74,7 +75,7 @@ final class NodeJoin {
 
   /** The API addresses of the members to ask. */
   static List<String> addresses(NodeConfig config) {
-    return config.cluster().join().members().stream().map(HostPort::toString).toList();
+    return config.joinAddresses().stream().map(HostPort::toString).toList();
   }
 
   private static boolean joins(RaftNode raft, Path directory) {

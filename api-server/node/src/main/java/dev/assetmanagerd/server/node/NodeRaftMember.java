@@ -3,6 +3,8 @@ package dev.assetmanagerd.server.node;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.cluster.peer.LocalNode;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
+import dev.assetmanagerd.config.ClusterOptions;
+import dev.assetmanagerd.config.LimitOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.leader.LeaderJobs;
 import dev.assetmanagerd.process.ProgramVersion;
@@ -90,22 +92,21 @@ public record NodeRaftMember(
 
   /** Returns the configured options for Raft. */
   public static RaftNodeOptions options(NodeConfig config, TlsSetup security) {
-    NodeConfig.Cluster cluster = config.cluster();
     List<PeerSpec> peers =
-        cluster.members().stream()
+        config.members().stream()
             .map(one -> new PeerSpec(one.id(), one.raft().toString(), one.api().toString()))
             .toList();
     return new RaftNodeOptions(
-            cluster.nodeId(),
-            cluster.clusterId(),
+            config.nodeId(),
+            config.clusterId(),
             peers,
-            cluster.raftAddress(),
-            cluster.dataDirectory(),
-            cluster.electionTimeoutMin(),
-            cluster.electionTimeoutMax(),
-            cluster.snapshotThreshold(),
+            config.raftAddress(),
+            config.dataDirectory(),
+            config.get(ClusterOptions.ELECTION_TIMEOUT_MIN),
+            config.get(ClusterOptions.ELECTION_TIMEOUT_MAX),
+            config.get(ClusterOptions.SNAPSHOT_THRESHOLD),
             ProgramVersion.text())
-        .writeWaitMax(config.limits().writeWait())
+        .writeWaitMax(config.get(LimitOptions.MAX_WRITE_WAIT))
         .secured(security.tls().map(tls -> new RaftTls(tls.keys(), tls.nodes(), tls.protocols())));
   }
 

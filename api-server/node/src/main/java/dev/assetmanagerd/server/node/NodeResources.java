@@ -2,8 +2,11 @@ package dev.assetmanagerd.server.node;
 
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.Scheduler;
+import dev.assetmanagerd.config.LogOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.StorageOptions;
+import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.move.Store;
 import dev.assetmanagerd.move.StoreSelector;
 import dev.assetmanagerd.move.SwitchingBlobStore;
@@ -76,12 +79,15 @@ record NodeResources(
     Metrics metrics = parts.add(new Metrics());
     StoreSelector stores = openStores(config, metrics, parts);
     SwitchingBlobStore store = new SwitchingBlobStore(stores);
-    Tracing tracing = parts.add(Tracing.start(config.tracing()));
-    LogLevels logLevels = parts.add(new LogLevels(config.log().level().name(), System::nanoTime));
-    ReadyCopies copies = parts.add(new ReadyCopies(config.prepareRoots()));
+    Tracing tracing = parts.add(Tracing.start(TelemetryOptions.tracing(config)));
+    LogLevels logLevels =
+        parts.add(new LogLevels(config.get(LogOptions.LOG_LEVEL).name(), System::nanoTime));
+    ReadyCopies copies = parts.add(new ReadyCopies(config.get(PrepareOptions.PREPARE_ROOTS)));
     copies.start();
-    FilePlacer placement = new FilePlacer(config.prepareRoots(), scheduler.clock(), copies);
-    PrepareRootCheck.check(placement, NodeCache.placedFrom(config, store), config.prepare());
+    FilePlacer placement =
+        new FilePlacer(config.get(PrepareOptions.PREPARE_ROOTS), scheduler.clock(), copies);
+    PrepareRootCheck.check(
+        placement, NodeCache.placedFrom(config, store), PrepareOptions.read(config));
     BlobStoreProbe probe =
         parts.add(
             new BlobStoreProbe(
@@ -139,7 +145,7 @@ record NodeResources(
     if (failures.isEmpty()) {
       return new StoreSelector(stores.get(0), stores.stream().skip(1).findAny());
     }
-    boolean isNext = !stores.get(0).name().equals(StorageOptions.name(config.values()));
+    boolean isNext = !stores.get(0).name().equals(StorageOptions.name(config));
     return StoreSelector.withOneAway(
         stores.get(0), isNext, String.valueOf(failures.get(0).getMessage()));
   }
@@ -148,11 +154,11 @@ record NodeResources(
       OpenedStore store, NodeConfig config, Metrics metrics, Map<String, BlobTimers> byKind) {
     BlobTimers timers =
         byKind.computeIfAbsent(
-            config.storage().kind().name().toLowerCase(Locale.ROOT),
+            config.get(StorageOptions.STORAGE_BACKEND).name().toLowerCase(Locale.ROOT),
             kind -> metrics.blobs(kind, store.retries()));
-    AssetSettings assets = config.storage().assets();
+    AssetSettings assets = StorageOptions.assets(config);
     return new Store(
-        StorageOptions.name(config.values()),
+        StorageOptions.name(config),
         assets.backend(),
         assets.maxBytes(),
         timers.measured(store.blobs()),
@@ -164,13 +170,13 @@ record NodeResources(
   /** The directories by their content. Several may be on one file system. */
   private static Map<String, Path> volumes(NodeConfig config) {
     Map<String, Path> volumes = new LinkedHashMap<>();
-    volumes.put("data", config.cluster().dataDirectory());
-    config.storage().root().ifPresent(root -> volumes.put("blobs", root));
-    Path cache = config.storage().cache().directory();
+    volumes.put("data", config.dataDirectory());
+    config.storeRoot().ifPresent(root -> volumes.put("blobs", root));
+    Path cache = config.get(StorageOptions.CACHE_DIR);
     if (Files.isDirectory(cache)) { // missing if all blobs are files on this host
       volumes.put("cache", cache);
     }
-    config.prepareRoots().forEach(root -> volumes.put("prepare:" + root, root));
+    config.get(PrepareOptions.PREPARE_ROOTS).forEach(root -> volumes.put("prepare:" + root, root));
     return volumes;
   }
 }

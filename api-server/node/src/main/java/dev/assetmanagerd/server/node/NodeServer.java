@@ -3,6 +3,7 @@ package dev.assetmanagerd.server.node;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.process.RecentLogBuffer;
 import dev.assetmanagerd.raft.RaftNode;
@@ -67,8 +68,8 @@ public final class NodeServer implements DaemonCommand.Running {
     this.monitor = monitor;
     this.features = features;
     this.api = api;
-    this.shutdownDelay = config.shutdownDelay();
-    this.shutdownTimeout = config.shutdownTimeout();
+    this.shutdownDelay = config.get(ServerOptions.SHUTDOWN_DELAY);
+    this.shutdownTimeout = config.get(ServerOptions.SHUTDOWN_TIMEOUT);
     this.parts = parts;
   }
 

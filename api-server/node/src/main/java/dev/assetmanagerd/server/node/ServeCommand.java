@@ -5,6 +5,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.TlsOptions;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.data.RemovedException;
 import dev.assetmanagerd.recovery.StoreOwnership;
@@ -39,18 +40,18 @@ public final class ServeCommand extends DaemonCommand {
   @Override
   protected int run(Map<String, String> environment) throws ConfigurationException {
     NodeConfig config = NodeConfig.read(environment);
-    Optional<String> noAgent = TlsSetup.missingAgent(config.security());
+    Optional<String> noAgent = TlsSetup.missingAgent(config);
     if (noAgent.isPresent()
         && environment.keySet().stream()
             .noneMatch(name -> name.startsWith(ConfigPrinter.variable("")))
-        && Files.notExists(config.security().spiffeSocket().resolveSibling(""))) {
+        && Files.notExists(config.get(TlsOptions.SPIFFE_SOCKET).resolveSibling(""))) {
       // Nothing is configured and no agent is installed, so waiting would not help.
       System.err.println("assetmanagerd: " + noAgent.get());
       return EXIT_FAILED;
     }
     return serve(
         config,
-        config.cluster().dataDirectory(),
+        config.dataDirectory(),
         environment,
         (failPoints, stop, report) -> start(config, failPoints, stop, report));
   }

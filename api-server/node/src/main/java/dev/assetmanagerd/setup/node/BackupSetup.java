@@ -7,6 +7,7 @@ import dev.assetmanagerd.backup.UnpackedBackup;
 import dev.assetmanagerd.config.BackupLocation;
 import dev.assetmanagerd.config.BackupOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.S3Options;
 import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.recovery.StoredBackupName;
 import dev.assetmanagerd.setup.StartException;
@@ -41,7 +42,7 @@ public final class BackupSetup {
    * @throws StartException if it cannot be the right location; the message names the variable
    */
   public static Optional<BackupDestination> openPlace(NodeConfig config) throws StartException {
-    Optional<BackupLocation> where = config.backups().location();
+    Optional<BackupLocation> where = config.find(BackupOptions.BACKUP_LOCATION);
     if (where.isEmpty()) {
       return Optional.empty();
     }
@@ -89,7 +90,7 @@ public final class BackupSetup {
                         new TimeLimitedIoRunner(
                             "backup directory " + directory,
                             PLACE_THREADS,
-                            config.storage().timeout(),
+                            config.get(StorageOptions.STORAGE_TIMEOUT),
                             System::nanoTime)))
             .orElseGet(
                 () ->
@@ -113,24 +114,24 @@ public final class BackupSetup {
           NodeConfig store =
               config
                   .withNextStore()
-                  .filter(next -> StorageOptions.name(next.values()).equals(storeName.get()))
+                  .filter(next -> StorageOptions.name(next).equals(storeName.get()))
                   .orElse(config);
           return place(store, directoryInStore(store));
         });
   }
 
   public static boolean areInStore(NodeConfig config) {
-    return config.backups().location().isEmpty()
-        && config.values().get(BackupOptions.BACKUP_IN_STORE);
+    return config.find(BackupOptions.BACKUP_LOCATION).isEmpty()
+        && config.get(BackupOptions.BACKUP_IN_STORE);
   }
 
   private static BackupLocation directoryInStore(NodeConfig config) {
-    NodeConfig.S3 s3 = config.storage().s3();
+    String prefix = config.get(S3Options.S3_PREFIX);
     return new BackupLocation(
         StoredBackupName.SCHEME,
-        config.storage().root().map(root -> root.resolve(StoredBackupName.DIRECTORY)),
-        s3.bucket(),
-        (s3.prefix().isEmpty() ? "" : s3.prefix() + "/") + StoredBackupName.DIRECTORY);
+        config.storeRoot().map(root -> root.resolve(StoredBackupName.DIRECTORY)),
+        config.find(S3Options.S3_BUCKET),
+        (prefix.isEmpty() ? "" : prefix + "/") + StoredBackupName.DIRECTORY);
   }
 
   /** Whether a backup's location is a URL rather than a path. */
@@ -159,7 +160,7 @@ public final class BackupSetup {
     }
     throw new IOException(
         "%s: the store %s has no such backup; \"node check-store\" lists those that it has"
-            .formatted(url, StorageOptions.name(config.values())));
+            .formatted(url, StorageOptions.name(config)));
   }
 
   /** Checks that the blobs of a backup are in this node's store. The node may be running. */

@@ -1,5 +1,16 @@
 package dev.assetmanagerd.setup.node;
 
+import static dev.assetmanagerd.config.S3Options.S3_BUCKET;
+import static dev.assetmanagerd.config.S3Options.S3_CHECKSUMS;
+import static dev.assetmanagerd.config.S3Options.S3_CHUNKED_ENCODING;
+import static dev.assetmanagerd.config.S3Options.S3_ENDPOINT;
+import static dev.assetmanagerd.config.S3Options.S3_PART_SIZE;
+import static dev.assetmanagerd.config.S3Options.S3_PREFIX;
+import static dev.assetmanagerd.config.S3Options.S3_REGION;
+import static dev.assetmanagerd.config.S3Options.encryption;
+import static dev.assetmanagerd.config.S3Options.fallbacks;
+import static dev.assetmanagerd.config.S3Options.pathStyle;
+
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.StorageKind;
 import dev.assetmanagerd.config.StorageOptions;
@@ -32,7 +43,7 @@ public final class BlobStores {
    * Opens the store for the node, and deletes leftovers of its uploads. No other process may do so.
    */
   public static OpenedStore open(NodeConfig config) throws StartException {
-    return switch (config.storage().kind()) {
+    return switch (config.get(StorageOptions.STORAGE_BACKEND)) {
       case LOCAL, NFS -> openDirectory(config, BlobStores::openForNode);
       case S3 -> openBucket(config);
     };
@@ -42,12 +53,12 @@ public final class BlobStores {
    * Opens the store for a process that may run beside the node. This changes nothing in the store.
    */
   public static OpenedStore openForReading(NodeConfig config) throws StartException {
-    return switch (config.storage().kind()) {
+    return switch (config.get(StorageOptions.STORAGE_BACKEND)) {
       case LOCAL, NFS ->
           openDirectory(
               config,
               node ->
-                  SharedDirectoryBlobStore.openForReading(root(node), nodeId(node), owner(node)));
+                  SharedDirectoryBlobStore.openForReading(root(node), node.nodeId(), owner(node)));
       case S3 -> opened(S3BlobStore.openForReading(bucketOptions(config)));
     };
   }
@@ -60,14 +71,14 @@ public final class BlobStores {
   private static SharedDirectoryBlobStore openForNode(NodeConfig config) throws IOException {
     Optional<String> owner = owner(config);
     return owner.isPresent()
-        ? SharedDirectoryBlobStore.open(root(config), nodeId(config), owner.get())
-        : SharedDirectoryBlobStore.open(root(config), nodeId(config));
+        ? SharedDirectoryBlobStore.open(root(config), config.nodeId(), owner.get())
+        : SharedDirectoryBlobStore.open(root(config), config.nodeId());
   }
 
   /** The cluster to which the directory must belong. Only shared directories are marked. */
   public static Optional<String> owner(NodeConfig config) {
-    return config.storage().kind() == StorageKind.NFS
-        ? Optional.of(config.cluster().clusterId())
+    return config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.NFS
+        ? Optional.of(config.clusterId())
         : Optional.empty();
   }
 
@@ -78,11 +89,11 @@ public final class BlobStores {
     TimeLimitedIoRunner steps =
         new TimeLimitedIoRunner(
             "blob directory " + root,
-            config.storage().threads(),
-            config.storage().timeout(),
+            config.get(StorageOptions.STORAGE_THREADS),
+            config.get(StorageOptions.STORAGE_TIMEOUT),
             System::nanoTime);
     try {
-      if (config.storage().kind() == StorageKind.NFS) {
+      if (config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.NFS) {
         checkMount(config, root, steps);
       }
       SharedDirectoryBlobStore store = steps.run("open it", () -> opening.open(config));
@@ -102,7 +113,7 @@ public final class BlobStores {
       throws IOException, StartException {
     String name = describeRoot(config);
     Mount mount = steps.run("find its mount", () -> MountCheck.of(root));
-    if (config.storage().requireMount() && !mount.isNfs()) {
+    if (config.get(StorageOptions.NFS_REQUIRE_MOUNT) && !mount.isNfs()) {
       throw new StartException(
           "%s has to be on an NFS mount and is on a %s; mount it, or set %s=false"
               .formatted(name, mount.description(), StorageOptions.NFS_REQUIRE_MOUNT));
@@ -112,15 +123,11 @@ public final class BlobStores {
   }
 
   private static String describeRoot(NodeConfig config) {
-    return config.values().describe(StorageOptions.root(config.values()).orElseThrow());
+    return config.describe(StorageOptions.root(config).orElseThrow());
   }
 
   private static Path root(NodeConfig config) {
-    return config.storage().root().orElseThrow();
-  }
-
-  private static String nodeId(NodeConfig config) {
-    return config.cluster().nodeId();
+    return config.storeRoot().orElseThrow();
   }
 
   private static String reason(IOException e) {
@@ -151,31 +158,30 @@ public final class BlobStores {
         store::close);
   }
 
-  private static S3Options bucketOptions(NodeConfig config) {
-    NodeConfig.S3 s3 = config.storage().s3();
-    return options(config, s3.bucket().orElseThrow(), s3.prefix());
+  /** Options for the bucket of the blobs. */
+  public static S3Options bucketOptions(NodeConfig config) {
+    return options(config, config.get(S3_BUCKET), config.get(S3_PREFIX));
   }
 
   /** Options for a bucket of blobs or backups. */
   public static S3Options options(NodeConfig config, String bucket, String prefix) {
-    NodeConfig.S3 s3 = config.storage().s3();
     return new S3Options(
         bucket,
-        s3.region(),
-        s3.endpoint(),
-        s3.pathStyle(),
+        config.get(S3_REGION),
+        config.find(S3_ENDPOINT),
+        pathStyle(config),
         prefix.isEmpty() ? "" : prefix + "/",
-        s3.credentials(),
-        s3.checksums(),
-        s3.chunkedEncoding(),
-        s3.partBytes(),
+        config.s3Credentials(),
+        config.get(S3_CHECKSUMS),
+        config.get(S3_CHUNKED_ENCODING),
+        config.get(S3_PART_SIZE),
         ParallelRequests.PER_TRANSFER,
-        config.storage().timeout(),
+        config.get(StorageOptions.STORAGE_TIMEOUT),
         MIN_BYTES_PER_SECOND,
-        config.storage().cache().directory().resolve("spool"),
-        config.cluster().nodeId(),
-        s3.encryption(),
-        s3.fallbacks(),
-        config.values().httpProxy());
+        config.get(StorageOptions.CACHE_DIR).resolve("spool"),
+        config.nodeId(),
+        encryption(config),
+        fallbacks(config),
+        config.httpProxy());
   }
 }

@@ -23,7 +23,7 @@ public final class ConfiguredStoreCheck {
 
   /** Says why the node would refuse its store; empty if it would not, or has no registry yet. */
   public static Optional<String> mismatch(NodeConfig config) throws IOException, StartException {
-    Path registry = DataDirectory.database(config.cluster().dataDirectory());
+    Path registry = DataDirectory.database(config.dataDirectory());
     if (Files.notExists(registry)) {
       return Optional.empty();
     }

@@ -28,7 +28,7 @@ public final class DataDirectoryLock implements AutoCloseable {
    * @throws StartException if another process has the lock, or the directory cannot be used
    */
   public static DataDirectoryLock take(NodeConfig config) throws StartException {
-    return take(config.cluster().dataDirectory());
+    return take(config.dataDirectory());
   }
 
   public static DataDirectoryLock take(Path directory) throws StartException {

@@ -2,6 +2,7 @@ package dev.assetmanagerd.setup.node;
 
 import dev.assetmanagerd.cluster.member.ClusterLeave;
 import dev.assetmanagerd.cluster.member.ClusterLeave.Standing;
+import dev.assetmanagerd.config.ClusterOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.JoinRole;
 import dev.assetmanagerd.config.NodeConfig;
@@ -59,10 +60,9 @@ public final class NodeRebuild {
    * @throws IOException with the reason, if the node cannot be rebuilt
    */
   public void run(List<HostPort> more, Optional<JoinRole> wanted) throws IOException {
-    Path directory = config.cluster().dataDirectory();
+    Path directory = config.dataDirectory();
     ClusterLeave cluster =
-        new ClusterLeave(
-            addresses(more), config.cluster().clusterId(), config.cluster().nodeId(), security);
+        new ClusterLeave(addresses(more), config.clusterId(), config.nodeId(), security);
     Standing standing = cluster.standing();
     if (standing.otherVoters() == 0) {
       throw new IOException(
@@ -76,9 +76,9 @@ public final class NodeRebuild {
         .write(directory);
     if (standing.voter().isPresent()) {
       cluster.leave();
-      progress.accept("%s was removed from the cluster".formatted(config.cluster().nodeId()));
+      progress.accept("%s was removed from the cluster".formatted(config.nodeId()));
     } else {
-      progress.accept("%s is not a member of the cluster".formatted(config.cluster().nodeId()));
+      progress.accept("%s is not a member of the cluster".formatted(config.nodeId()));
     }
     quarantine(directory);
     progress.accept("at its next start, the node joins and catches up");
@@ -91,9 +91,9 @@ public final class NodeRebuild {
    * @throws IOException with the reason, if the node was rebuilt recently or cannot be rebuilt
    */
   public void runIfDamaged() throws IOException {
-    Path directory = config.cluster().dataDirectory();
+    Path directory = config.dataDirectory();
     Optional<String> damage = new StoppedNodeData(directory).recordedDamage();
-    if (damage.isEmpty() || !config.cluster().join().rebuild()) {
+    if (damage.isEmpty() || !config.get(ClusterOptions.AUTO_REBUILD)) {
       return; // the start reports damaged data itself
     }
     Optional<Instant> last = QuarantinedNodeData.last(directory);
@@ -114,7 +114,7 @@ public final class NodeRebuild {
 
   /** The others hear from a running node several times within this time. */
   private Duration silence() {
-    Duration elections = config.cluster().electionTimeoutMax().multipliedBy(2);
+    Duration elections = config.get(ClusterOptions.ELECTION_TIMEOUT_MAX).multipliedBy(2);
     return elections.compareTo(SILENCE_MIN) > 0 ? elections : SILENCE_MIN;
   }
 
@@ -130,7 +130,7 @@ public final class NodeRebuild {
             () ->
                 new IOException(
                     "the cluster has no member %s, so its former role is unknown; pass --as voter or --as listener"
-                        .formatted(config.cluster().nodeId())));
+                        .formatted(config.nodeId())));
   }
 
   /**
@@ -138,7 +138,7 @@ public final class NodeRebuild {
    */
   private Optional<RejoinMarker> marker() {
     try {
-      return RejoinMarker.find(config.cluster().dataDirectory());
+      return RejoinMarker.find(config.dataDirectory());
     } catch (IOException e) {
       progress.accept(String.valueOf(e.getMessage()));
       return Optional.empty();
@@ -150,14 +150,13 @@ public final class NodeRebuild {
    * have been replaced since.
    */
   private List<String> addresses(List<HostPort> more) {
-    String self = config.cluster().nodeId();
+    String self = config.nodeId();
     List<HostPort> configured = new ArrayList<>(more);
-    configured.addAll(config.cluster().join().members());
+    configured.addAll(config.joinAddresses());
     marker().map(RejoinMarker::members).ifPresent(configured::addAll);
-    Stream<String> known =
-        new StoppedNodeData(config.cluster().dataDirectory()).otherMembers(self).stream();
+    Stream<String> known = new StoppedNodeData(config.dataDirectory()).otherMembers(self).stream();
     Stream<String> founders =
-        config.cluster().members().stream()
+        config.members().stream()
             .filter(member -> !member.id().equals(self))
             .map(member -> member.api().toString());
     return Stream.of(configured.stream().map(HostPort::toString), known, founders)

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.setup.node;
 
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -11,12 +12,15 @@ public final class OldDatabaseDetector {
 
   /** Returns a sentence with the command that imports the database; empty if there is none. */
   public static Optional<String> notice(NodeConfig config) {
-    NodeConfig.OldDaemon old = config.storage().oldDaemon();
-    return Files.isRegularFile(old.database())
+    Path database = config.get(StorageOptions.DATABASE_PATH);
+    return Files.isRegularFile(database)
         ? Optional.of(
             ("%s has data of a single-node daemon; to import them, run on that host:"
                     + " assetmanagerd import %s --old-storage-path %s")
-                .formatted(old.database(), quoted(old.database()), quoted(old.files())))
+                .formatted(
+                    database,
+                    quoted(database),
+                    quoted(config.get(StorageOptions.LOCAL_STORAGE_PATH))))
         : Optional.empty();
   }
 

@@ -66,20 +66,8 @@ public record RejoinMarker(JoinRole as, List<HostPort> members) {
 
   /** Returns the configuration with which the node joins its cluster instead of founding one. */
   public NodeConfig applyTo(NodeConfig config) {
-    NodeConfig.Cluster cluster = config.cluster();
     List<HostPort> asked = new ArrayList<>(members);
-    cluster.join().members().stream().filter(member -> !asked.contains(member)).forEach(asked::add);
-    return config.withCluster(
-        new NodeConfig.Cluster(
-            cluster.nodeId(),
-            cluster.clusterId(),
-            List.of(config.self()),
-            cluster.raftAddress(),
-            cluster.dataDirectory(),
-            cluster.electionTimeoutMin(),
-            cluster.electionTimeoutMax(),
-            cluster.snapshotThreshold(),
-            cluster.replicaCheckInterval(),
-            new NodeConfig.Join(asked, as, cluster.join().rebuild())));
+    config.joinAddresses().stream().filter(member -> !asked.contains(member)).forEach(asked::add);
+    return config.joining(asked, as);
   }
 }

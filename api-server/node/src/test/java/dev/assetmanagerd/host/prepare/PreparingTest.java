@@ -20,7 +20,10 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.config.GcOptions;
+import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -272,8 +275,8 @@ class PreparingTest {
         new RegistryAssetResolver(
             registry,
             new InternalReadLeases(registry, jobs, "prepare:test:", Duration.ofSeconds(60)),
-            config.leases(),
-            config.garbage().maxAge(),
+            LeaseOptions.read(config),
+            config.get(GcOptions.GC_MAX_AGE),
             service.blobs,
             vm -> {},
             Clock.systemUTC()),
@@ -285,10 +288,10 @@ class PreparingTest {
             Optional.empty(),
             files,
             new ReadyCopyAssetLookup(registry),
-            config.prepare(),
+            PrepareOptions.read(config),
             new Scheduler()),
         SignatureCheck.none(),
-        config.prepare(),
+        PrepareOptions.read(config),
         HostProperties.ofThisHost(Map.of()),
         FailPoints.off());
   }

@@ -21,7 +21,10 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.config.GcOptions;
+import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -424,8 +427,8 @@ class PreparingWithLeasesTest {
         new RegistryAssetResolver(
             registry,
             new InternalReadLeases(registry, jobs, "prepare:test:", workingTtl),
-            config.leases(),
-            config.garbage().maxAge(),
+            LeaseOptions.read(config),
+            config.get(GcOptions.GC_MAX_AGE),
             service.blobs,
             vm -> {},
             Clock.systemUTC()),
@@ -437,10 +440,10 @@ class PreparingWithLeasesTest {
             Optional.empty(),
             files,
             new ReadyCopyAssetLookup(registry),
-            config.prepare(),
+            PrepareOptions.read(config),
             new Scheduler()),
         SignatureCheck.none(),
-        config.prepare(),
+        PrepareOptions.read(config),
         HostProperties.ofThisHost(Map.of()),
         failPoints);
   }

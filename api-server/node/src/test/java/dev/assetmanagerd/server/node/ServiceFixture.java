@@ -25,6 +25,7 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -250,7 +251,7 @@ public final class ServiceFixture implements AutoCloseable {
     NodeConfig config = config(directory, options);
     int partBytes =
         options.containsKey("UPLOAD_PART_SIZE")
-            ? Math.toIntExact(config.storage().uploadPartBytes())
+            ? Math.toIntExact(config.get(StorageOptions.UPLOAD_PART_SIZE))
             : PART_BYTES;
     module =
         new TestFeatures(
@@ -263,7 +264,7 @@ public final class ServiceFixture implements AutoCloseable {
                 failPoints),
             new AssetFeature.Inputs(
                 config,
-                config.storage().assets(),
+                StorageOptions.assets(config),
                 registry,
                 storeSeenByService.apply(blobs),
                 new StoreIdentity(
