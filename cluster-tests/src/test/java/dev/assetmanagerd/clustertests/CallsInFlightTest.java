@@ -3,11 +3,10 @@ package dev.assetmanagerd.clustertests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.clustertests.client.CallFailedException;
-import dev.assetmanagerd.clustertests.client.ConnectLeaseClient;
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
+import dev.assetmanagerd.clustertests.client.ConnectCaller;
+import dev.assetmanagerd.clustertests.client.GrpcCaller;
 import dev.assetmanagerd.clustertests.client.LeaseClient;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -49,7 +48,9 @@ final class CallsInFlightTest {
       Map<Node, List<Future<Set<String>>>> callers = new LinkedHashMap<>();
       for (int i = 0; i < CALLERS; i++) {
         Node node = cluster.nodes().get(i % 3);
-        LeaseClient client = client(node, i);
+        LeaseClient client =
+            new LeaseClient(
+                i % 2 == 0 ? GrpcCaller.FAIL_FAST : new ConnectCaller(), node, CALL_MAX);
         callers
             .computeIfAbsent(node, none -> new ArrayList<>())
             .add(threads.submit(() -> callUntil(stop, client, asset, flowing)));
@@ -57,7 +58,7 @@ final class CallsInFlightTest {
       assertThat(flowing.await(60, TimeUnit.SECONDS)).as("calls flow before the kill").isTrue();
       cluster.kill(leader);
       Node survivor = cluster.awaitLeader();
-      new GrpcLeaseClient(survivor::channel).acquire(asset, "probe", CALL_MAX);
+      new LeaseClient(GrpcCaller.WAITING, survivor, CALL_MAX).acquire(asset, "probe", Map.of());
       stop.countDown();
 
       for (Map.Entry<Node, List<Future<Set<String>>>> entry : callers.entrySet()) {
@@ -78,14 +79,6 @@ final class CallsInFlightTest {
     cluster.awaitReady();
   }
 
-  private static LeaseClient client(Node node, int number) {
-    return number % 2 == 0
-        ? new GrpcLeaseClient(node::failFastChannel)
-        : new ConnectLeaseClient(
-            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build(),
-            node.uri("/asset.v1.AssetManagerService/"));
-  }
-
   /** Acquires leases without a pause until it is stopped. Returns the codes of the failed calls. */
   private static Set<String> callUntil(
       CountDownLatch stop, LeaseClient client, String asset, CountDownLatch flowing)
@@ -94,7 +87,7 @@ final class CallsInFlightTest {
     long pauseMs = 0;
     while (!stop.await(pauseMs, TimeUnit.MILLISECONDS)) {
       try {
-        client.acquire(asset, "in-flight", CALL_MAX);
+        client.acquire(asset, "in-flight", Map.of());
         flowing.countDown();
         pauseMs = 0;
       } catch (CallFailedException e) {

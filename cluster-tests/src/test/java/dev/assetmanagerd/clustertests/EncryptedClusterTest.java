@@ -2,7 +2,6 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
@@ -54,18 +53,16 @@ final class EncryptedClusterTest {
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets)) {
       loops.startSlowly();
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 5L);
       replaceAll(cluster, files);
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 5L);
       ledgers = loops.stop();
     }
     System.out.println(LeaseAudit.summary(ledgers));
 
     assertThat(ledgers)
         .allSatisfy(ledger -> assertThat(ledger.failures()).as("failed calls").isEmpty());
-    assertThat(LeaseAudit.check(new GrpcLeaseClient(cluster.leader()::channel), ledgers))
-        .as("broken promises")
-        .isEmpty();
+    assertThat(LeaseAudit.check(cluster.leader(), ledgers)).as("broken promises").isEmpty();
     assertThat(terms(cluster)).as("terms: nobody lost the leader").isEqualTo(terms);
     assertRestartedNodeIsAccepted(cluster, files);
   }
@@ -205,12 +202,5 @@ final class EncryptedClusterTest {
     }
     assertThat(terms).hasSize(3);
     return terms;
-  }
-
-  private static void awaitMore(LeaseLoops loops) {
-    long target = loops.acknowledged() + LOOPS * 5L;
-    Awaitility.await("writes flow")
-        .atMost(Duration.ofSeconds(60))
-        .until(() -> loops.acknowledged() >= target);
   }
 }

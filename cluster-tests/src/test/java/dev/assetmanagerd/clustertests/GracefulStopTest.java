@@ -2,14 +2,12 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import java.time.Duration;
 import java.util.List;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,20 +32,18 @@ final class GracefulStopTest {
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets)) {
       loops.start();
-      awaitMore(loops, LOOPS * 5L);
+      loops.awaitMore(LOOPS * 5L);
       cluster.terminate(leader);
       Duration gap = loops.awaitAckAfter(System.nanoTime(), Duration.ofSeconds(30));
       cluster.awaitStopped(leader);
       System.out.println("writes went on after " + gap);
-      awaitMore(loops, LOOPS * 5L);
+      loops.awaitMore(LOOPS * 5L);
       ledgers = loops.stop();
     }
     System.out.println(LeaseAudit.summary(ledgers));
 
     assertThat(cluster.awaitLeader()).isNotEqualTo(leader);
-    assertThat(LeaseAudit.check(new GrpcLeaseClient(cluster.leader()::channel), ledgers))
-        .as("broken promises")
-        .isEmpty();
+    assertThat(LeaseAudit.check(cluster.leader(), ledgers)).as("broken promises").isEmpty();
     assertThat(ledgers)
         .allSatisfy(
             ledger ->
@@ -55,12 +51,5 @@ final class GracefulStopTest {
     cluster.start(leader);
     cluster.awaitReady();
     cluster.assertReplicasEqual();
-  }
-
-  private static void awaitMore(LeaseLoops loops, long writes) {
-    long target = loops.acknowledged() + writes;
-    Awaitility.await("writes flow")
-        .atMost(Duration.ofSeconds(60))
-        .until(() -> loops.acknowledged() >= target);
   }
 }

@@ -2,8 +2,9 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
+import dev.assetmanagerd.clustertests.client.GrpcCaller;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
+import dev.assetmanagerd.clustertests.client.LeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
@@ -41,11 +42,11 @@ final class MembershipTest {
       loops.throttleDuring(() -> Awaitility.await().atMost(START_MAX).until(n4::isAnswering));
       assertThat(n4.isReady()).as("ready before it is a member").isFalse();
       assertThat(membership.add(n4, true).getRole()).isEqualTo("listener");
-      assertThat(new GrpcLeaseClient(n4::channel).referenceCount(assets.get(0), CALL_MAX))
+      assertThat(new LeaseClient(GrpcCaller.WAITING, n4, CALL_MAX).referenceCount(assets.get(0)))
           .as("read on a listener")
           .isNotNegative();
       assertThat(membership.promote(n4).getRole()).isEqualTo("voter");
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 5L);
       assertThat(membership.transfer()).isPositive();
 
       // One node dies and loses its disk. Another one replaces it.
@@ -55,13 +56,13 @@ final class MembershipTest {
       Awaitility.await().atMost(START_MAX).until(n5::isAnswering);
       assertThat(membership.replace(dead, n5).getRole()).isEqualTo("voter");
       cluster.forget(dead);
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 5L);
 
       Node leaving = cluster.leader();
       assertThat(membership.remove(leaving)).isTrue();
       cluster.awaitStopped(leaving);
       assertThat(leaving.logTail(40)).contains(leaving.id() + " was removed");
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 5L);
       ledgers = loops.stop();
 
       cluster.start(leaving);
@@ -75,15 +76,8 @@ final class MembershipTest {
     System.out.println(LeaseAudit.summary(ledgers));
     assertThat(membership.roles()).hasSize(3).allMatch(role -> role.endsWith(" voter"));
     cluster.awaitCaughtUp();
-    assertThat(LeaseAudit.check(new GrpcLeaseClient(cluster.follower()::channel), ledgers))
-        .as("broken promises")
-        .isEmpty();
+    assertThat(LeaseAudit.check(cluster.follower(), ledgers)).as("broken promises").isEmpty();
     assertThat(ledgers).allSatisfy(l -> assertThat(l.unknownAcquires()).isZero());
     cluster.assertReplicasEqual();
-  }
-
-  private static void awaitMore(LeaseLoops loops) {
-    long target = loops.acknowledged() + LOOPS * 5L;
-    Awaitility.await("writes flow").atMost(START_MAX).until(() -> loops.acknowledged() >= target);
   }
 }

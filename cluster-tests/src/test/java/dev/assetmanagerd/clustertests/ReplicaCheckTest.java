@@ -59,10 +59,7 @@ final class ReplicaCheckTest {
       assertThat(victim.requireProcess().exitCode()).isEqualTo(1);
       assertThat(victim.logTail(200)).contains("REPLICA DIFFERS", "differs from the majority's");
 
-      long acknowledged = loops.acknowledged();
-      await("the others go on")
-          .atMost(Duration.ofSeconds(30))
-          .until(() -> loops.acknowledged() > acknowledged + 50);
+      loops.awaitMore(50);
       cluster.start(victim);
       Membership membership = new Membership(cluster);
       await("it is rebuilt and votes again")

@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.hash.Hashing;
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
@@ -118,12 +117,10 @@ final class RollingUpgradeTest {
 
       Cli.ok(nodes, "cluster upgrade");
       awaitLevel(cluster, cluster.statuses(false).get(0).getFormatLevelMax());
-      awaitMore(loops);
+      loops.awaitMore(LOOPS * 10L);
       ledgers = loops.stop();
     }
-    assertThat(LeaseAudit.check(new GrpcLeaseClient(cluster.leader()::channel), ledgers))
-        .as("broken promises")
-        .isEmpty();
+    assertThat(LeaseAudit.check(cluster.leader(), ledgers)).as("broken promises").isEmpty();
     Cli.ok(nodes, move);
     Cli.ok(nodes, sign);
     Cli.ok(nodes, unsign);
@@ -150,12 +147,12 @@ final class RollingUpgradeTest {
   }
 
   private static void upgrade(TestCluster cluster, Node node, LeaseLoops loops) {
-    awaitMore(loops);
+    loops.awaitMore(LOOPS * 10L);
     cluster.stop(node);
     cluster.install(node, Optional.empty());
     cluster.start(node);
     loops.throttleDuring(cluster::awaitReady);
-    awaitMore(loops);
+    loops.awaitMore(LOOPS * 10L);
   }
 
   /** A transfer starts an election, which another node can win on a busy machine. */
@@ -191,10 +188,5 @@ final class RollingUpgradeTest {
                 assertThat(cluster.statuses(false))
                     .extracting(NodeStatus::getFormatLevel)
                     .containsExactly(level, level, level));
-  }
-
-  private static void awaitMore(LeaseLoops loops) {
-    long target = loops.acknowledged() + 10L * LOOPS;
-    await("writes flow").atMost(Duration.ofSeconds(60)).until(() -> loops.acknowledged() >= target);
   }
 }

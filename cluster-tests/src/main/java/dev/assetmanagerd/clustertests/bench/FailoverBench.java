@@ -1,11 +1,8 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import static org.awaitility.Awaitility.await;
-
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.client.GrpcLeaseClient;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
@@ -39,15 +36,14 @@ final class FailoverBench {
       try (LeaseLoops loops = new LeaseLoops(cluster.nodes(), assets)) {
         loops.start();
         for (int kill = 0; kill < options.kills(); kill++) {
-          awaitMore(loops);
+          loops.awaitMore(LOOPS * 20L);
           gaps.add(killLeader(cluster, loops).toMillis() / 1e3);
         }
-        awaitMore(loops);
+        loops.awaitMore(LOOPS * 20L);
         ledgers = loops.stop();
       }
       cluster.awaitCaughtUp();
-      List<String> broken =
-          LeaseAudit.check(new GrpcLeaseClient(cluster.follower()::channel), ledgers);
+      List<String> broken = LeaseAudit.check(cluster.follower(), ledgers);
       cluster.assertReplicasEqual();
       report.line(
           "Writes back after, seconds: %s; median %.2f.",
@@ -65,10 +61,5 @@ final class FailoverBench {
     cluster.start(leader);
     cluster.awaitCaughtUp();
     return gap;
-  }
-
-  private static void awaitMore(LeaseLoops loops) {
-    long target = loops.acknowledged() + LOOPS * 20L;
-    await("writes flow").atMost(BACK_MAX).until(() -> loops.acknowledged() >= target);
   }
 }

@@ -76,7 +76,7 @@ public final class AssetClient {
     try {
       return call.apply(node(index).failFastChannel());
     } catch (StatusRuntimeException e) {
-      CallFailedException failure = GrpcLeaseClient.failure(e);
+      CallFailedException failure = GrpcCaller.failure(e);
       turnAfter(failure, index);
       throw failure;
     }

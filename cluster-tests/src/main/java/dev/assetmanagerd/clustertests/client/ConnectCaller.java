@@ -23,11 +23,20 @@ public final class ConnectCaller implements UnaryCaller {
 
   private final JsonFormat.Printer printer = JsonFormat.printer();
   private final JsonFormat.Parser parser = JsonFormat.parser().ignoringUnknownFields();
-  private final HttpClient http =
-      HttpClient.newBuilder()
-          .version(HttpClient.Version.HTTP_1_1)
-          .connectTimeout(CONNECT_MAX)
-          .build();
+  private final HttpClient http;
+
+  /** Creates a caller with its own connections, in plain text. */
+  public ConnectCaller() {
+    this(
+        HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .connectTimeout(CONNECT_MAX)
+            .build());
+  }
+
+  ConnectCaller(HttpClient http) {
+    this.http = http;
+  }
 
   @Override
   public <Q extends Message, S extends Message> Answer<S> call(

@@ -14,17 +14,27 @@ import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.MetadataUtils;
+import java.net.ConnectException;
+import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Calls over gRPC with grpc-java, on the channels that all clients share. */
-public final class GrpcCaller implements UnaryCaller {
+/**
+ * Calls over gRPC with grpc-java, on the channels that all clients share.
+ *
+ * @param waitsForNode whether a call waits for a node that is down, instead of failing at once
+ */
+public record GrpcCaller(boolean waitsForNode) implements UnaryCaller {
+  public static final GrpcCaller FAIL_FAST = new GrpcCaller(false);
+  public static final GrpcCaller WAITING = new GrpcCaller(true);
+
   @Override
   public <Q extends Message, S extends Message> Answer<S> call(
       Node node,
@@ -44,7 +54,7 @@ public final class GrpcCaller implements UnaryCaller {
       S message = ClientCalls.blockingUnaryCall(channel, method, options, request);
       return new Answer<>(message, texts(received.get()));
     } catch (StatusRuntimeException e) {
-      throw GrpcLeaseClient.failure(e);
+      throw failure(e);
     }
   }
 
@@ -60,7 +70,7 @@ public final class GrpcCaller implements UnaryCaller {
   }
 
   /** Sends a stream of requests, and returns the one answer. */
-  public static <Q, S> S stream(
+  public <Q, S> S stream(
       Node node,
       MethodDescriptor<Q, S> method,
       List<Q> requests,
@@ -84,19 +94,20 @@ public final class GrpcCaller implements UnaryCaller {
       var unused = call.hasNext(); // lets the call end
       return answer;
     } catch (StatusException e) {
-      throw GrpcLeaseClient.failure(e.getStatus().asRuntimeException(e.getTrailers()));
+      throw failure(e.getStatus().asRuntimeException(e.getTrailers()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       call.cancel("interrupted", e);
-      throw GrpcLeaseClient.failure(Status.CANCELLED.asRuntimeException());
+      throw failure(Status.CANCELLED.asRuntimeException());
     }
   }
 
-  private static Channel with(Node node, Map<String, String> headers) {
+  private Channel with(Node node, Map<String, String> headers) {
     Metadata metadata = new Metadata();
     headers.forEach((name, value) -> metadata.put(key(name), value));
     return ClientInterceptors.intercept(
-        node.failFastChannel(), MetadataUtils.newAttachHeadersInterceptor(metadata));
+        waitsForNode ? node.channel() : node.failFastChannel(),
+        MetadataUtils.newAttachHeadersInterceptor(metadata));
   }
 
   private static Map<String, String> texts(@Nullable Metadata metadata) {
@@ -115,5 +126,34 @@ public final class GrpcCaller implements UnaryCaller {
 
   private static Metadata.Key<String> key(String name) {
     return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
+
+  static CallFailedException failure(StatusRuntimeException e) {
+    Status status = e.getStatus();
+    String message = status.getDescription() == null ? "" : status.getDescription();
+    if (status.getCause() instanceof ConnectException) {
+      return new CallFailedException(CallFailedException.NOT_CONNECTED, message, e);
+    }
+    // gRPC reports a connection that breaks in the middle of a message as "unknown".
+    boolean closed = status.getCause() instanceof ClosedChannelException;
+    if ((status.getCode() == Status.Code.UNAVAILABLE || closed) && isLocal(e)) {
+      return new CallFailedException(CallFailedException.CONNECTION_LOST, message, e);
+    }
+    return new CallFailedException(
+        status.getCode().name().toLowerCase(Locale.ROOT), message, outcome(e), e);
+  }
+
+  private static String outcome(StatusRuntimeException e) {
+    Metadata trailers = e.getTrailers();
+    String outcome =
+        trailers == null ? null : trailers.get(key(CallFailedException.OUTCOME_TRAILER));
+    return outcome == null ? "" : outcome;
+  }
+
+  /**
+   * Returns whether the client created the status. A status from a server comes with its headers.
+   */
+  private static boolean isLocal(StatusRuntimeException e) {
+    return e.getTrailers() == null || e.getTrailers().keys().isEmpty();
   }
 }

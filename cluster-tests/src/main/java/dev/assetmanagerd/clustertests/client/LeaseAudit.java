@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.client;
 
+import dev.assetmanagerd.clustertests.Node;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,7 +24,8 @@ public final class LeaseAudit {
    *
    * @return the broken promises; empty if all were kept
    */
-  public static List<String> check(LeaseClient client, List<LeaseLedger> ledgers) {
+  public static List<String> check(Node node, List<LeaseLedger> ledgers) {
+    LeaseClient client = new LeaseClient(GrpcCaller.WAITING, node, CALL_MAX);
     List<String> broken = new ArrayList<>();
     Set<String> leases = new HashSet<>();
     for (LeaseLedger ledger : ledgers) {
@@ -91,7 +93,7 @@ public final class LeaseAudit {
   private static void checkOne(LeaseClient client, LeaseLedger ledger, List<String> broken)
       throws CallFailedException {
     String asset = ledger.assetId();
-    int before = client.referenceCount(asset, CALL_MAX);
+    int before = client.referenceCount(asset);
     int least = ledger.held().size();
     int most = least + ledger.unknownAcquires();
     if (before < least || before > most) {
@@ -102,7 +104,7 @@ public final class LeaseAudit {
       // A second release also succeeds, but must change nothing. The count below shows that.
       release(client, lease, broken, asset + ": lease " + lease + " cannot be released again: ");
     }
-    int after = client.referenceCount(asset, CALL_MAX);
+    int after = client.referenceCount(asset);
     if (after != before - least) {
       broken.add(
           asset + " has " + after + " leases after " + least + " of " + before + " were released");
@@ -112,7 +114,7 @@ public final class LeaseAudit {
   private static void release(
       LeaseClient client, String lease, List<String> broken, String otherwise) {
     try {
-      client.release(lease, CALL_MAX);
+      client.release(lease);
     } catch (CallFailedException e) {
       broken.add(otherwise + e.getMessage());
     }

@@ -1,25 +1,38 @@
 package dev.assetmanagerd.clustertests.client;
 
+import dev.assetmanagerd.api.v1.AcquireAssetRequest;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.GetAssetRequest;
+import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
+import dev.assetmanagerd.clustertests.Node;
 import java.time.Duration;
+import java.util.Map;
 
-/**
- * The lease calls of one node over one protocol. Thread-safe; calls block until their timeout at
- * most.
- */
-public interface LeaseClient {
+/** The lease calls of one node over one protocol. Thread-safe; calls block. */
+public record LeaseClient(UnaryCaller caller, Node node, Duration timeout) {
   /** Acquires a lease and returns its id. */
-  String acquire(String assetId, String acquiredBy, Duration timeout) throws CallFailedException;
+  public String acquire(String assetId, String acquiredBy, Map<String, String> headers)
+      throws CallFailedException {
+    var request =
+        AcquireAssetRequest.newBuilder().setAssetId(assetId).setAcquiredBy(acquiredBy).build();
+    return caller
+        .call(node, AssetManagerServiceGrpc.getAcquireAssetMethod(), request, headers, timeout)
+        .message()
+        .getLeaseId();
+  }
 
-  /**
-   * Acquires a lease under an idempotency key, so that repeated calls get the same one. Returns its
-   * id.
-   */
-  String acquireOnce(String key, String assetId, String acquiredBy, Duration timeout)
-      throws CallFailedException;
-
-  /** Releases a lease. */
-  void release(String leaseId, Duration timeout) throws CallFailedException;
+  void release(String leaseId) throws CallFailedException {
+    var request = ReleaseAssetRequest.newBuilder().setLeaseId(leaseId).build();
+    caller.call(node, AssetManagerServiceGrpc.getReleaseAssetMethod(), request, Map.of(), timeout);
+  }
 
   /** Returns the asset's lease count from a linearizable read. */
-  int referenceCount(String assetId, Duration timeout) throws CallFailedException;
+  public int referenceCount(String assetId) throws CallFailedException {
+    var request = GetAssetRequest.newBuilder().setId(assetId).build();
+    return caller
+        .call(node, AssetManagerServiceGrpc.getGetAssetMethod(), request, Map.of(), timeout)
+        .message()
+        .getAsset()
+        .getReferenceCount();
+  }
 }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.client;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -14,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * thread.
  */
 final class LeaseLoop {
-  static final Duration CALL_MAX = Duration.ofSeconds(10);
 
   private static final int KEEP_EVERY = 16;
   private static final Duration PERSIST_MAX = Duration.ofSeconds(45);
@@ -68,7 +68,7 @@ final class LeaseLoop {
   private @Nullable String acquireOnce() {
     long begin = System.nanoTime();
     try {
-      String lease = clients.get(current).acquire(ledger.assetId(), name, CALL_MAX);
+      String lease = clients.get(current).acquire(ledger.assetId(), name, Map.of());
       succeeded(begin);
       return lease;
     } catch (CallFailedException e) {
@@ -81,12 +81,12 @@ final class LeaseLoop {
   }
 
   private @Nullable String acquirePersistently() {
-    String key = name + "-" + UUID.randomUUID();
+    Map<String, String> key = Map.of("idempotency-key", name + "-" + UUID.randomUUID());
     long giveUp = System.nanoTime() + PERSIST_MAX.toNanos();
     do {
       long begin = System.nanoTime();
       try {
-        String lease = clients.get(current).acquireOnce(key, ledger.assetId(), name, CALL_MAX);
+        String lease = clients.get(current).acquire(ledger.assetId(), name, key);
         succeeded(begin);
         return lease;
       } catch (CallFailedException e) {
@@ -110,7 +110,7 @@ final class LeaseLoop {
     do {
       long begin = System.nanoTime();
       try {
-        clients.get(current).release(lease, CALL_MAX);
+        clients.get(current).release(lease);
         succeeded(begin);
         return;
       } catch (CallFailedException e) {

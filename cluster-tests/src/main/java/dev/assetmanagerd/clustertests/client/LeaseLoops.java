@@ -1,7 +1,8 @@
 package dev.assetmanagerd.clustertests.client;
 
+import static org.awaitility.Awaitility.await;
+
 import dev.assetmanagerd.clustertests.Node;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +23,8 @@ import java.util.concurrent.TimeUnit;
  * <p>Thread-safe.
  */
 public final class LeaseLoops implements AutoCloseable {
+  private static final Duration CALL_MAX = Duration.ofSeconds(10);
+  private static final Duration FLOW_MAX = Duration.ofMinutes(2);
   private static final Duration END_MAX = Duration.ofSeconds(60);
   private static final Duration SLOW_INTERVAL = Duration.ofMillis(250);
   private static final Duration THROTTLED_INTERVAL = Duration.ofSeconds(2);
@@ -44,16 +47,12 @@ public final class LeaseLoops implements AutoCloseable {
   }
 
   private LeaseLoops(List<Node> nodes, List<String> assetIds, boolean persistent) {
-    HttpClient http = nodes.get(0).http();
+    UnaryCaller connect = new ConnectCaller(nodes.get(0).http());
     for (int i = 0; i < assetIds.size(); i++) {
-      boolean grpc = i % 2 == 0;
+      UnaryCaller caller = i % 2 == 0 ? GrpcCaller.FAIL_FAST : connect;
       List<LeaseClient> clients = new ArrayList<>();
       for (int n = 0; n < nodes.size(); n++) {
-        Node node = nodes.get((i + n) % nodes.size());
-        clients.add(
-            grpc
-                ? new GrpcLeaseClient(node::failFastChannel)
-                : new ConnectLeaseClient(http, node.uri("/asset.v1.AssetManagerService/")));
+        clients.add(new LeaseClient(caller, nodes.get((i + n) % nodes.size()), CALL_MAX));
       }
       loops.add(new LeaseLoop(i, assetIds.get(i), clients, stop, acks, persistent));
     }
@@ -112,6 +111,12 @@ public final class LeaseLoops implements AutoCloseable {
   /** Returns the number of acknowledged writes so far. */
   public long acknowledged() {
     return acks.count();
+  }
+
+  /** Waits until so many more writes are acknowledged. */
+  public void awaitMore(long writes) {
+    long target = acknowledged() + writes;
+    await("writes flow").atMost(FLOW_MAX).until(() -> acknowledged() >= target);
   }
 
   /** Stops all loops after their current call. Fails if a call does not end. */

@@ -53,7 +53,7 @@ public final class Uploads {
       return answer.get(timeout.toMillis() + 1_000, TimeUnit.MILLISECONDS).getAsset();
     } catch (ExecutionException e) {
       throw e.getCause() instanceof StatusRuntimeException status
-          ? GrpcLeaseClient.failure(status)
+          ? GrpcCaller.failure(status)
           : new CallFailedException("upload_failed", String.valueOf(e.getMessage()), e);
     } catch (TimeoutException e) {
       throw new CallFailedException("deadline_exceeded", "no answer in time", e);

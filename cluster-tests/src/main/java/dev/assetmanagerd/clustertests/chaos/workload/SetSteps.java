@@ -72,7 +72,7 @@ final class SetSteps {
     return call(Kind.UPLOAD_SET, id)
         .attempts(
             (unused, node, headers, timeout) ->
-                GrpcCaller.stream(
+                GrpcCaller.FAIL_FAST.stream(
                     node, SetServiceGrpc.getUploadSetMethod(), messages, headers, timeout),
             answer -> done("sets uploaded"))
         .isOk();

@@ -227,7 +227,7 @@ public final class Workload implements AutoCloseable {
         HistoryWriter history,
         SuccessCounts tally,
         CountDownLatch abort) {
-      this(options, run, nodes, history, tally, abort, new GrpcCaller(), new ConnectCaller());
+      this(options, run, nodes, history, tally, abort, GrpcCaller.FAIL_FAST, new ConnectCaller());
     }
 
     private Caller caller(int process, SplittableRandom random) {

@@ -46,7 +46,7 @@ final class RecordedCallsTest {
       RecordedCalls calls =
           new RecordedCalls(
               0,
-              new GrpcCaller(),
+              GrpcCaller.FAIL_FAST,
               cluster::nodes,
               history,
               new SuccessCounts(),

@@ -8,7 +8,7 @@ import java.net.ConnectException;
 import java.nio.channels.ClosedChannelException;
 import org.junit.jupiter.api.Test;
 
-class GrpcLeaseClientTest {
+class GrpcCallerTest {
   @Test
   void connectionErrorsAreNotTreatedAsAnswers() {
     assertThat(code(Status.UNKNOWN.withCause(new ClosedChannelException()), new Metadata()))
@@ -29,6 +29,6 @@ class GrpcLeaseClientTest {
   }
 
   private static String code(Status status, Metadata trailers) {
-    return GrpcLeaseClient.failure(status.asRuntimeException(trailers)).code();
+    return GrpcCaller.failure(status.asRuntimeException(trailers)).code();
   }
 }
