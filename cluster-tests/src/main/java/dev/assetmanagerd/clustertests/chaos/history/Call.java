@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.history;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -36,6 +37,7 @@ public record Call(
     implements HistoryEvent {
   /** Copies the lists. */
   public Call {
+    Objects.requireNonNull(kind); // Gson reads an unknown name as null
     assets = List.copyOf(assets);
     nodes = List.copyOf(nodes);
     if (returnNanos < invokeNanos) {
@@ -43,11 +45,6 @@ public record Call(
           "call %d returns at %d before it is invoked at %d"
               .formatted(sequence, returnNanos, invokeNanos));
     }
-  }
-
-  @Override
-  public long endNanos() {
-    return returnNanos;
   }
 
   /** Returns whether the call succeeded. */

@@ -19,9 +19,4 @@ public record FaultEvent(
   public FaultEvent {
     nodes = List.copyOf(nodes);
   }
-
-  @Override
-  public long endNanos() {
-    return atNanos;
-  }
 }

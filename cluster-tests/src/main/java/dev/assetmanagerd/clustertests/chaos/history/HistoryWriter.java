@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests.chaos.history;
 
-import com.google.gson.JsonObject;
 import java.io.BufferedWriter;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -191,8 +190,7 @@ public final class HistoryWriter implements AutoCloseable {
 
   private void write(List<HistoryEvent> batch) throws IOException {
     for (HistoryEvent event : batch) {
-      JsonObject json = EventJson.toJson(event);
-      out.write(json.toString());
+      out.write(EventJson.toJson(event));
       out.write('\n');
     }
     if (queue.isEmpty()) {

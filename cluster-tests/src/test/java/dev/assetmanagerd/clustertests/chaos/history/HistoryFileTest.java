@@ -133,7 +133,8 @@ final class HistoryFileTest {
   @Test
   void invalidLineIsNamed() throws IOException {
     Path file = directory.resolve("history.jsonl");
-    Files.writeString(file, "{\"event\":\"call\",\"kind\":\"dance\"}\n");
+    String line = EventJson.toJson(call(1, new Outcome.Ok(Value.DONE)));
+    Files.writeString(file, line.replace("ACQUIRE", "dance"));
     assertThatThrownBy(() -> HistoryReader.read(file))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("line 1 of")
