@@ -11,8 +11,6 @@ import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.LeaseBook;
 import dev.assetmanagerd.clustertests.client.LeaseLists;
-import dev.assetmanagerd.clustertests.client.RandomContent;
-import dev.assetmanagerd.clustertests.client.Storm;
 import dev.assetmanagerd.clustertests.observe.BlobObserver;
 import dev.assetmanagerd.clustertests.observe.Findings;
 import dev.assetmanagerd.clustertests.observe.RegistryObserver;
@@ -20,10 +18,8 @@ import dev.assetmanagerd.clustertests.observe.StoreAudit;
 import dev.assetmanagerd.lease.v1.Lease;
 import io.grpc.Deadline;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -38,9 +34,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("failures")
 @Timeout(900)
 final class GarbageUnderLoadTest {
-  private static final int CLIENTS = 64;
-  private static final int CONTENTS = 5;
-  private static final long CONTENT_BYTES = 48 << 10;
   private static final long STORM_SECONDS = Long.getLong("assetmanagerd.storm.seconds", 15);
   private static final Duration GC_PAUSE = Duration.ofMillis(100);
   private static final Duration SETTLE_MAX = Duration.ofSeconds(60);
@@ -58,16 +51,13 @@ final class GarbageUnderLoadTest {
     System.out.println("seed " + seed);
     TestCluster cluster =
         clusters.start(3, options -> options.with("GC_INTERVAL", "1s").with("GC_MAX_AGE", "2s"));
-    List<RandomContent> contents =
-        LongStream.range(0, CONTENTS).mapToObj(i -> new RandomContent(i, CONTENT_BYTES)).toList();
     AssetClient client = new AssetClient(cluster.nodes(), 0, Duration.ofSeconds(30));
     LeaseBook book = new LeaseBook();
-    List<String> broken = new ArrayList<>();
-    try (Storm storm =
-            new Storm(cluster.nodes(), CLIENTS, contents, cluster.jailerDirectory(), book, seed);
+
+    try (Storm storm = new Storm(cluster, book);
         BlobObserver blobs = new BlobObserver(cluster.blobDirectory(), book);
         RegistryObserver registry = new RegistryObserver(client, book)) {
-      storm.start();
+      storm.start(seed);
       blobs.start();
       registry.start();
       collectFor(Duration.ofSeconds(STORM_SECONDS), client);
@@ -79,16 +69,10 @@ final class GarbageUnderLoadTest {
                 collect(client);
                 assertSomethingHappened(storm, blobs.findings(), registry.findings());
               });
-      broken.addAll(storm.stop());
-      Findings onBlobs = blobs.stop();
-      Findings onRegistry = registry.stop();
-      broken.addAll(onBlobs.violations());
-      broken.addAll(onRegistry.violations());
-      System.out.println(storm);
-      System.out.println(onBlobs);
-      System.out.println(onRegistry);
+      List<Findings> all = List.of(storm.stop(), blobs.stop(), registry.stop());
+      all.forEach(System.out::println);
       System.out.println(collections + " collections took " + collected + " assets");
-      assertThat(broken).as("broken promises, seed %s", seed).isEmpty();
+      assertThat(all).flatMap(Findings::violations).as("broken promises, seed %s", seed).isEmpty();
     }
     assertThat(book.held()).as("leases that could not be given back").isEmpty();
     releaseLeasesOfUnansweredCalls(client, book);
@@ -98,7 +82,7 @@ final class GarbageUnderLoadTest {
 
   private void assertSomethingHappened(Storm storm, Findings blobs, Findings registry) {
     for (String call : List.of("upload", "acquire", "prepare", "release")) {
-      assertThat(storm.succeeded(call)).as(call).isGreaterThan(STORM_SECONDS);
+      assertThat(storm.findings.count(call)).as(call).isGreaterThan(STORM_SECONDS);
     }
     assertThat(collected).as("assets collected by calls").isPositive();
     assertThat(blobs.count(BlobObserver.BLOBS_READ)).isGreaterThan(STORM_SECONDS);

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The results of an observer: what it counted, and which promises were broken. Thread-safe. */
+/** What an observer or a client has counted, and which promises were broken. Thread-safe. */
 public final class Findings {
   private static final int VIOLATIONS_KEPT = 50;
 
@@ -14,15 +14,19 @@ public final class Findings {
   private final Map<String, Long> counts = new TreeMap<>();
   private long violationCount;
 
-  Findings(String observer) {
+  public Findings(String observer) {
     this.observer = observer;
   }
 
-  synchronized void violated(String what) {
+  public synchronized void violated(String what) {
     violationCount++;
     if (violations.size() < VIOLATIONS_KEPT) {
       violations.add(observer + ": " + what);
     }
+  }
+
+  public void countOne(String what) {
+    count(what, 1);
   }
 
   synchronized void count(String what, long howMany) {
