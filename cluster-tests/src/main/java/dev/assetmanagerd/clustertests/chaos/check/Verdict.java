@@ -49,7 +49,7 @@ public record Verdict(
     return new Verdict(check, findings.isEmpty() ? Result.KEPT : Result.BROKEN, findings, figures);
   }
 
-  /** Creates the verdict of an observer beside the cluster. */
+  /** Creates the verdict on what an observer or a client has found. */
   public static Verdict of(String check, Findings observed) {
     return of(
         check,

@@ -19,6 +19,7 @@ import dev.assetmanagerd.clustertests.chaos.history.ObservedAsset;
 import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import dev.assetmanagerd.clustertests.chaos.planted.PlantedClasses;
+import dev.assetmanagerd.clustertests.chaos.workload.FinalStates;
 import dev.assetmanagerd.clustertests.chaos.workload.Workload;
 import dev.assetmanagerd.clustertests.chaos.workload.WorkloadOptions;
 import dev.assetmanagerd.clustertests.client.AssetClient;
@@ -172,7 +173,7 @@ final class ChaosRun {
       try {
         workload.quiesce();
         IdleClusterCheck rest = new IdleClusterCheck(cluster, nanoClock);
-        end = Optional.of(workload.finalState(reader));
+        end = Optional.of(FinalStates.read(reader));
         if (watched) {
           verdicts.add(Verdict.of(CheckNames.WATCHED, watcher.compare(reader)));
         }
@@ -186,7 +187,7 @@ final class ChaosRun {
                     nanoClock)
                 .look());
         Set<String> checksums =
-            workload.finalState(reader).assets().values().stream()
+            FinalStates.read(reader).assets().values().stream()
                 .map(ObservedAsset::content)
                 .collect(Collectors.toSet());
         HostFiles files =
@@ -219,11 +220,13 @@ final class ChaosRun {
 
   private WorkloadOptions workloadOptions(
       TestCluster cluster, RunResources props, MachineSlowdown pace) {
-    WorkloadOptions base = WorkloadOptions.of(options.seed()).preparingInto(props.jails());
-    base = base.withCallsPerSecond(pace.slow(options.callsPerSecond()));
     // Clients must not read files on a disk that may lose its power.
     boolean seen = sharedFiles() && props.stage().power().isEmpty();
-    return seen ? base.withBlobs(cluster.blobDirectory()) : base;
+    return new WorkloadOptions(
+        pace.slow(options.callsPerSecond()),
+        options.seed(),
+        props.jails(),
+        seen ? Optional.of(cluster.blobDirectory()) : Optional.empty());
   }
 
   /** Checks that there is a leader, all nodes are ready and caught up, and a write succeeds. */

@@ -103,10 +103,10 @@ final class AssetSteps {
   }
 
   private void compare(Asset uploaded, Content content) {
-    ground.violations().looked("uploads compared");
+    ground.findings().countOne("uploads compared");
     if (!uploaded.getChecksum().equals(content.sha256())
         || uploaded.getSizeBytes() != content.size()) {
-      ground.violations().violated("uploaded were " + content + ", and stored is " + uploaded);
+      ground.findings().violated("uploaded were " + content + ", and stored is " + uploaded);
     }
   }
 

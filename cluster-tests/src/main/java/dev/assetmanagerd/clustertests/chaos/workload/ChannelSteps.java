@@ -220,11 +220,11 @@ final class ChannelSteps {
       return;
     }
     shelf.targets().forEach(ground.book()::refused);
-    ground.violations().looked("leases by channel compared");
+    ground.findings().countOne("leases by channel compared");
     String leased = answer == null ? "nothing" : answer.message().getAsset().getId();
     if (!leased.equals(asset)) {
       ground
-          .violations()
+          .findings()
           .violated("lease %s was granted on %s, and was on %s".formatted(lease, asset, leased));
     }
   }
@@ -235,12 +235,12 @@ final class ChannelSteps {
         shelf.channel(),
         shelf.targets(),
         file -> {
-          ground.violations().looked("files by channel compared");
+          ground.findings().countOne("files by channel compared");
           if (shelf
               .content(file.asset())
               .filter(is -> is.sha256().equals(file.sha256()))
               .isEmpty()) {
-            ground.violations().violated("a channel was prepared with wrong bytes: " + file);
+            ground.findings().violated("a channel was prepared with wrong bytes: " + file);
           }
           return Map.of(Terms.TARGET, file.asset());
         });

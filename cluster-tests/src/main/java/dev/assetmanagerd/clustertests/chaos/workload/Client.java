@@ -2,7 +2,6 @@ package dev.assetmanagerd.clustertests.chaos.workload;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -11,6 +10,9 @@ import java.util.concurrent.TimeUnit;
  * finishes the current call, and releases its leases if it should. Runs on one thread.
  */
 final class Client implements Runnable {
+  /** The number of clients, each with one call at a time. */
+  static final int CLIENTS = 16;
+
   private static final int WANTED_MAX = 40;
   private static final int SEVERAL_MAX = 4;
   private static final int IDLE_SECONDS_LEAST = 5;
@@ -31,8 +33,7 @@ final class Client implements Runnable {
   private final AssetSteps assets;
   private final LeaseSteps leases;
   private final SessionSteps session;
-  private final Optional<PrepareSteps> prepares;
-  private final WeightedSteps mix;
+  private final PrepareSteps prepares;
   private final Ending ending;
   private final Deque<AssetSpec> wanted = new ArrayDeque<>();
 
@@ -47,18 +48,13 @@ final class Client implements Runnable {
     this.assets = new AssetSteps(ground, caller);
     this.leases = new LeaseSteps(ground, caller, name);
     this.session = new SessionSteps(ground, caller, name);
-    this.prepares =
-        ground.options().jails().map(jails -> new PrepareSteps(ground, caller, jails, name));
-    this.mix =
-        prepares.isPresent() ? WeightedSteps.ofAll() : WeightedSteps.ofAll().without(Step.PREPARE);
-    ground.catalogue().share(number, ground.options().clients()).stream()
-        .limit(WANTED_MAX)
-        .forEach(wanted::addLast);
+    this.prepares = new PrepareSteps(ground, caller, name);
+    ground.catalogue().share(number, CLIENTS).stream().limit(WANTED_MAX).forEach(wanted::addLast);
   }
 
   @Override
   public void run() {
-    long interval = (long) (1e9 * ground.options().clients() / ground.options().callsPerSecond());
+    long interval = (long) (1e9 * CLIENTS / ground.options().callsPerSecond());
     long next = System.nanoTime() + caller.random().nextLong(interval);
     while (!stopped(next - System.nanoTime())) {
       step(next());
@@ -83,7 +79,7 @@ final class Client implements Runnable {
 
   private Step next() {
     boolean making = !wanted.isEmpty() && caller.random().nextDouble() < MAKING_SHARE;
-    return making ? Step.REGISTER : mix.draw(caller.random());
+    return making ? Step.REGISTER : Step.draw(caller.random());
   }
 
   private void step(Step step) {
@@ -98,7 +94,7 @@ final class Client implements Runnable {
       case DELETE -> assets.delete(any);
       case COLLECT ->
           assets.collect(IDLE_SECONDS_LEAST + caller.random().nextInt(IDLE_SECONDS_MORE));
-      case PREPARE -> prepares.orElseThrow().prepareAny(session.current());
+      case PREPARE -> prepares.prepareAny(session.current());
       case GET -> want(any, assets.get(any));
       case LIST -> assets.list(any);
       case QUERY -> assets.query(any);

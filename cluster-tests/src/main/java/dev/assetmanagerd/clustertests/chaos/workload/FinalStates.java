@@ -17,13 +17,13 @@ import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 
 /** Reads the final content of a cluster, page by page. */
-final class FinalStates {
+public final class FinalStates {
   private static final Duration READ_MAX = Duration.ofSeconds(60);
 
   private FinalStates() {}
 
   /** Retries until everything could be read. Fails after a minute. */
-  static FinalState read(AssetClient client) {
+  public static FinalState read(AssetClient client) {
     return Awaitility.await("the final state can be read")
         .atMost(READ_MAX)
         .pollDelay(Duration.ZERO)

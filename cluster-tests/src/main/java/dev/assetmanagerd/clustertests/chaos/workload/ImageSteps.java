@@ -115,7 +115,7 @@ final class ImageSteps {
    */
   @CanIgnoreReturnValue
   Ended<?> prepare(Kind kind, Image image, int ahead) {
-    Path jails = ground.options().jails().orElseThrow();
+    Path jails = ground.options().jails();
     PrepareAssetsRequest request =
         PrepareAssetsRequest.newBuilder()
             .addAssetIds(image.id())

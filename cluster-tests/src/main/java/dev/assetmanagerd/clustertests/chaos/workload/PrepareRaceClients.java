@@ -6,7 +6,6 @@ import dev.assetmanagerd.clustertests.chaos.history.Input;
 import dev.assetmanagerd.clustertests.chaos.history.Kind;
 import dev.assetmanagerd.clustertests.chaos.history.Terms;
 import dev.assetmanagerd.clustertests.chaos.workload.RecordedCalls.End;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -101,10 +100,9 @@ final class PrepareRaceClients implements Runnable {
     this.threads = threads;
     this.stop = stop;
     String run = ground.catalogue().run();
-    Path jails = ground.options().jails().orElseThrow();
     for (Caller other : callers.subList(1, CLIENTS)) {
       String name = run + "-racer" + preparers.size();
-      preparers.add(new Preparer(other, new PrepareSteps(ground, other, jails, name)));
+      preparers.add(new Preparer(other, new PrepareSteps(ground, other, name)));
     }
     List<AssetSpec> deleted = ground.catalogue().contested().subList(0, DELETED);
     lanes.add(new Lane(run + "/kernel", deleted.stream().filter(AssetSpec::isKernel).toList()));

@@ -46,10 +46,10 @@ final class PrepareSteps {
   private final String holder;
   private int calls;
 
-  PrepareSteps(WorkloadState ground, Caller caller, Path jails, String holder) {
+  PrepareSteps(WorkloadState ground, Caller caller, String holder) {
     this.ground = ground;
     this.caller = caller;
-    this.jail = jails.resolve(holder);
+    this.jail = ground.options().jails().resolve(holder);
     this.holder = holder;
   }
 
@@ -139,7 +139,7 @@ final class PrepareSteps {
     for (String id : ids) {
       AssetSpec asset = ground.catalogue().find(id);
       if (asset == null || !message.containsAssetPaths(id)) {
-        ground.violations().violated(names + " was prepared, and the answer is " + message);
+        ground.findings().violated(names + " was prepared, and the answer is " + message);
       } else {
         Path file = Path.of(message.getAssetPathsOrThrow(id));
         seen.add(ObservedAsset.available(id, ObservedAsset.NOT_SAID, look(asset, file)));
@@ -148,7 +148,7 @@ final class PrepareSteps {
     Map<String, String> leases = leases(answer.headers());
     if (!leases.keySet().equals(input.asksForLeases() ? Set.copyOf(ids) : Set.of())) {
       ground
-          .violations()
+          .findings()
           .violated("prepared were %s with %s, and kept is %s".formatted(ids, input, leases));
     }
     Map<String, String> facts =
@@ -181,9 +181,9 @@ final class PrepareSteps {
   private String look(AssetSpec asset, Path file) {
     try {
       String found = Sha256Sum.of(file);
-      ground.violations().looked("prepared files compared");
+      ground.findings().countOne("prepared files compared");
       if (!asset.canBe(found)) {
-        ground.violations().violated(asset + " was prepared as " + file + ", which is " + found);
+        ground.findings().violated(asset + " was prepared as " + file + ", which is " + found);
       } else if (!asset.isKernel()) {
         writeInto(file);
         if (!asset.uploaded()) {
@@ -212,10 +212,10 @@ final class PrepareSteps {
       return;
     }
     String found = Sha256Sum.of(store.get().resolve(anchor.get().getLocation()));
-    ground.violations().looked("sources of prepared files compared");
+    ground.findings().countOne("sources of prepared files compared");
     if (!found.equals(checksum)) {
       ground
-          .violations()
+          .findings()
           .violated(
               "a guest wrote into what was prepared of %s, and now that is %s"
                   .formatted(anchor.get(), found));

@@ -13,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 
 /** Prepares one asset into a new directory, to learn which bytes a VM would get. For one thread. */
@@ -38,8 +37,6 @@ final class PreparedBytes {
   }
 
   /**
-   * Does nothing if the workload has no directory to prepare into.
-   *
    * @param name an id or a channel
    * @param candidates all assets that the name may stand for
    * @param facts converts the result for the history
@@ -49,15 +46,16 @@ final class PreparedBytes {
       String name,
       List<String> candidates,
       Function<Prepared, Map<String, String>> facts) {
-    Optional<Path> jails = ground.options().jails();
-    if (jails.isEmpty()) {
-      return;
-    }
     PrepareAssetsRequest request =
         PrepareAssetsRequest.newBuilder()
             .addAssetIds(name)
             .setTargetPath(
-                jails.get().resolve(holder).resolve(Integer.toString(calls++)).toString())
+                ground
+                    .options()
+                    .jails()
+                    .resolve(holder)
+                    .resolve(Integer.toString(calls++))
+                    .toString())
             .setPreparedFor(holder)
             .build();
     caller

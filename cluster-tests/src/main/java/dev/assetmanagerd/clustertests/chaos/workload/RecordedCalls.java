@@ -81,7 +81,6 @@ final class RecordedCalls {
   private final UnaryCaller caller;
   private final Supplier<List<Node>> nodes;
   private final HistoryWriter history;
-  private final SuccessCounts tally;
   private final Duration callMax;
   private final SplittableRandom random;
   private final CountDownLatch abort;
@@ -97,7 +96,6 @@ final class RecordedCalls {
       UnaryCaller caller,
       Supplier<List<Node>> nodes,
       HistoryWriter history,
-      SuccessCounts tally,
       Duration callMax,
       SplittableRandom random,
       CountDownLatch abort) {
@@ -105,7 +103,6 @@ final class RecordedCalls {
     this.caller = caller;
     this.nodes = nodes;
     this.history = history;
-    this.tally = tally;
     this.callMax = callMax;
     this.random = random;
     this.abort = abort;
@@ -168,7 +165,6 @@ final class RecordedCalls {
       try {
         T answer = plan.attempt().at(caller, node, headers, timeout(deadline));
         call.ok(plan.value().apply(answer));
-        tally.done(plan.kind());
         return new Ended<>(End.OK, answer, "");
       } catch (CallFailedException e) {
         boolean mayHaveTakenEffect = plan.kind().isWrite() && Failures.mayHaveTakenEffect(e);

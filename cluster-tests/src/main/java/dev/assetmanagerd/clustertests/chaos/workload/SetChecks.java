@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
+import dev.assetmanagerd.clustertests.observe.Findings;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -29,8 +30,8 @@ final class SetChecks {
   /** The checksums of each set's files, by name. No id is used twice. */
   private final Map<String, Map<String, String>> sets = new ConcurrentHashMap<>();
 
-  private final Violations mixed = new Violations(CheckNames.ONE_SET);
-  private final Violations lacking = new Violations(CheckNames.WHOLE_SETS);
+  private final Findings mixed = new Findings("directories");
+  private final Findings lacking = new Findings("sets");
 
   /** Must be called before the upload, whose answer may be lost. */
   void expect(String id, Manifest manifest) {
@@ -38,7 +39,7 @@ final class SetChecks {
   }
 
   void count(String what) {
-    lacking.looked(what);
+    lacking.countOne(what);
   }
 
   void unusable(String what) {
@@ -56,7 +57,7 @@ final class SetChecks {
             .filter(SetChecks::isAvailable)
             .map(Asset::getChecksum)
             .collect(Collectors.toSet());
-    lacking.looked("sets compared");
+    lacking.countOne("sets compared");
     if (!found.equals(wanted)) {
       lacking.violated("set %s needs the members %s, and has %s".formatted(id, wanted, found));
     }
@@ -69,7 +70,7 @@ final class SetChecks {
   /** After an answer, the directory has exactly the files of the set that the answer names. */
   void prepared(String id, Path directory) {
     Map<String, String> found = files(directory);
-    mixed.looked("prepares compared");
+    mixed.countOne("prepares compared");
     if (!found.equals(sets.get(id)) || !found.equals(listed(directory))) {
       mixed.violated(
           "%s should have set %s with %s, has %s, and lists %s"
@@ -81,18 +82,19 @@ final class SetChecks {
   void left(Path directory) {
     Map<String, String> found = files(directory);
     Map<String, String> listed = listed(directory);
-    mixed.looked("directories compared afterwards");
+    mixed.countOne("directories compared afterwards");
     if (!listed.entrySet().containsAll(found.entrySet())) {
       mixed.violated("%s has %s, and lists %s".formatted(directory, found, listed));
     }
   }
 
   void keptOut() {
-    mixed.looked("prepares refused for another set's directory");
+    mixed.countOne("prepares refused for another set's directory");
   }
 
   List<Verdict> verdicts() {
-    return List.of(mixed.verdict(), lacking.verdict());
+    return List.of(
+        Verdict.of(CheckNames.ONE_SET, mixed), Verdict.of(CheckNames.WHOLE_SETS, lacking));
   }
 
   private static Map<String, String> files(Path directory) {

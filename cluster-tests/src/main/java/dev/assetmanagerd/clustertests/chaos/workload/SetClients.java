@@ -69,7 +69,7 @@ final class SetClients implements Runnable {
     this.ending = ending;
     this.run = ground.catalogue().run();
     this.channel = run + "/set";
-    this.vms = ground.options().jails().orElseThrow().resolve(Workload.SET_VMS);
+    this.vms = ground.options().jails().resolve(Workload.SET_VMS);
   }
 
   @Override

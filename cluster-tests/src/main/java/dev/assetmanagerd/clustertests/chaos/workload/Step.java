@@ -1,5 +1,8 @@
 package dev.assetmanagerd.clustertests.chaos.workload;
 
+import java.util.Arrays;
+import java.util.random.RandomGenerator;
+
 /** The next action of a client. The weights are relative to each other. */
 enum Step {
   ACQUIRE(220),
@@ -26,5 +29,17 @@ enum Step {
 
   int weight() {
     return weight;
+  }
+
+  /** Chooses a step by weight. */
+  static Step draw(RandomGenerator random) {
+    int left = random.nextInt(Arrays.stream(values()).mapToInt(Step::weight).sum());
+    for (Step step : values()) {
+      left -= step.weight;
+      if (left < 0) {
+        return step;
+      }
+    }
+    throw new AssertionError("the weights have changed");
   }
 }

@@ -1,17 +1,14 @@
 package dev.assetmanagerd.clustertests.chaos.workload;
 
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
-import dev.assetmanagerd.clustertests.chaos.check.FinalState;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
-import dev.assetmanagerd.clustertests.chaos.history.Kind;
-import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.ConnectCaller;
 import dev.assetmanagerd.clustertests.client.GrpcCaller;
 import dev.assetmanagerd.clustertests.client.LeaseBook;
 import dev.assetmanagerd.clustertests.client.UnaryCaller;
+import dev.assetmanagerd.clustertests.observe.Findings;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -48,7 +45,20 @@ public final class Workload implements AutoCloseable {
   public static final String SET_VMS = "sets";
 
   private static final Duration RELEASE_MAX = ImageClient.SET_UP_MAX.plusSeconds(60);
+  private static final Duration ATTEMPT_MAX = Duration.ofSeconds(10);
+  private static final Duration PATIENCE = Duration.ofSeconds(45);
   private static final int RUN_ID_CHARS = 6;
+  private static final int ASSETS = 240;
+
+  // The first process numbers of the callers. A number also chooses the protocol and the first
+  // node.
+  private static final int ANCHORS = Client.CLIENTS;
+  private static final int PROBE = ANCHORS + 1;
+  private static final int KEEPER = PROBE + StaleReadProbe.PROCESSES;
+  private static final int CURATORS = KEEPER + 1;
+  private static final int RACERS = CURATORS + MetadataClients.CLIENTS;
+  private static final int IMAGES = RACERS + PrepareRaceClients.CLIENTS;
+  private static final int SETS = IMAGES + 2;
 
   /**
    * The asset whose lease count changes all the time. The leases of another one are counted at the
@@ -56,44 +66,50 @@ public final class Workload implements AutoCloseable {
    */
   private static final int BEACON_ANCHOR = 1;
 
-  private final WorkloadOptions options;
-  private final PermanentAssets anchors;
-  private final MetadataClients curators;
-  private final Violations violations;
-  private final SuccessCounts tally;
-  private final Set<String> closedSessions;
-  private final CountDownLatch stop = new CountDownLatch(1);
-  private final CountDownLatch abort;
-  private final ExecutorService threads;
-  private final List<Future<?>> running = new ArrayList<>();
-  private final Set<String> imageChecksums = new HashSet<>();
+  private final String run = "w" + UUID.randomUUID().toString().substring(0, RUN_ID_CHARS);
+  private final UnaryCaller connect = new ConnectCaller();
+  private final Findings bytes = new Findings("clients");
   private final SetChecks sets = new SetChecks();
+  private final Set<String> imageChecksums = new HashSet<>();
+  private final CountDownLatch stop = new CountDownLatch(1);
+  private final CountDownLatch abort = new CountDownLatch(1);
+  private final ExecutorService threads = Executors.newCachedThreadPool();
+  private final List<Future<?>> running = new ArrayList<>();
+  private final Supplier<List<Node>> nodes;
+  private final HistoryWriter history;
+  private final SplittableRandom random;
+  private final SplittableRandom curatorRandom;
+  private final PermanentAssets anchors;
+  private final WorkloadState ground;
+  private final MetadataClients curators;
   private volatile boolean release;
+  private final Client.Ending ending = new Client.Ending(stop, () -> release);
 
   private Workload(
-      WorkloadOptions options,
-      PermanentAssets anchors,
-      MetadataClients curators,
-      Violations violations,
-      SuccessCounts tally,
-      CountDownLatch abort,
-      Set<String> closedSessions) {
-    this.options = options;
-    this.closedSessions = closedSessions;
-    this.anchors = anchors;
-    this.curators = curators;
-    this.violations = violations;
-    this.tally = tally;
-    this.abort = abort;
-    this.threads =
-        Executors.newFixedThreadPool(
-            options.clients()
-                + StaleReadProbe.WRITERS
-                + StaleReadProbe.READERS
-                + MetadataClients.CLIENTS
-                + PrepareRaceClients.CLIENTS
-                + SetClients.CLIENTS
-                + 1); // the ImageClient
+      Supplier<List<Node>> nodes,
+      HistoryWriter history,
+      LeaseBook book,
+      LeaseStopwatch stopwatch,
+      WorkloadOptions options) {
+    this.nodes = nodes;
+    this.history = history;
+    this.random = new SplittableRandom(options.seed());
+    this.curatorRandom = new SplittableRandom(Long.reverse(options.seed()));
+    Catalogue catalogue = new Catalogue(run, ASSETS, random.split());
+    this.anchors =
+        new PermanentAssets(caller(ANCHORS, ATTEMPT_MAX, random.split()), catalogue, book, run);
+    this.ground =
+        new WorkloadState(
+            options,
+            catalogue,
+            anchors.bring(),
+            book,
+            stopwatch,
+            bytes,
+            ConcurrentHashMap.newKeySet());
+    this.curators =
+        MetadataClients.setUp(ground, caller(KEEPER, ATTEMPT_MAX, curatorRandom.split()));
+    anchors.letSomeEnd(stopwatch);
   }
 
   /**
@@ -113,170 +129,99 @@ public final class Workload implements AutoCloseable {
       LeaseStopwatch stopwatch,
       ImageSources sources,
       WorkloadOptions options) {
-    SplittableRandom random = new SplittableRandom(options.seed());
-    SplittableRandom beaconRandom = new SplittableRandom(~options.seed());
-    String run = "w" + UUID.randomUUID().toString().substring(0, RUN_ID_CHARS);
-    Catalogue catalogue = new Catalogue(run, options.assets(), random.split());
-    Violations violations = new Violations(CheckNames.BYTES);
-    SuccessCounts tally = new SuccessCounts();
-    CountDownLatch abort = new CountDownLatch(1);
-    Crew crew = new Crew(options, run, nodes, history, tally, abort);
-    PermanentAssets anchors =
-        new PermanentAssets(crew.caller(options.clients(), random.split()), catalogue, book, run);
-    List<Asset> brought = anchors.bring();
-    WorkloadState ground =
-        new WorkloadState(
-            options,
-            catalogue,
-            brought,
-            book,
-            stopwatch,
-            violations,
-            ConcurrentHashMap.newKeySet());
-    int first = options.clients() + 1; // numbers after those of the clients and the anchors' caller
-    SplittableRandom curatorRandom = new SplittableRandom(Long.reverse(options.seed()));
-    int keeper = first + StaleReadProbe.PROCESSES;
-    MetadataClients curators =
-        MetadataClients.setUp(ground, crew.caller(keeper, curatorRandom.split()));
-    anchors.letSomeEnd(stopwatch);
-    Workload workload =
-        new Workload(options, anchors, curators, violations, tally, abort, ground.closedSessions());
-    Client.Ending ending = new Client.Ending(workload.stop, () -> workload.release);
-    if (options.jails().isPresent()) {
-      int process = keeper + 1 + MetadataClients.CLIENTS + PrepareRaceClients.CLIENTS;
-      Caller caller =
-          crew.caller(
-              process,
-              nodes,
-              options.callMax(),
-              ImageClient.PATIENCE,
-              new SplittableRandom(options.seed() + process));
-      ImageClient images =
-          new ImageClient(ground, caller, sources, workload.stop, ending.release());
-      Duration max = ImageClient.SET_UP_MAX;
-      images.setUp(
-          curators.lastingAsset(),
-          crew.caller(process + 1, nodes, max, max, new SplittableRandom(process)));
-      workload.imageChecksums.addAll(images.checksums());
-      workload.running.add(workload.threads.submit(images));
-      List<Caller> callers =
-          IntStream.range(process + 2, process + 2 + SetClients.CLIENTS)
-              .mapToObj(n -> crew.caller(n, new SplittableRandom(options.seed() + n)))
-              .toList();
-      workload.running.add(
-          workload.threads.submit(
-              new SetClients(ground, callers, workload.sets, workload.threads, ending)));
-    }
-    for (int i = 0; i < options.clients(); i++) {
-      Caller caller = crew.caller(i, random.split());
-      workload.running.add(
-          workload.threads.submit(new Client(ground, caller, run + "-c" + i, i, ending)));
-    }
-    StaleReadProbe beacon =
-        new StaleReadProbe(
-            anchors.id(BEACON_ANCHOR),
-            nodes,
-            book,
-            workload.stop,
-            (thread, at, attemptMax, patience) ->
-                crew.caller(first + thread, at, attemptMax, patience, beaconRandom.split()));
-    beacon.tasks().forEach(task -> workload.running.add(workload.threads.submit(task)));
-    for (int i = 0; i < MetadataClients.CLIENTS; i++) {
-      Caller caller =
-          crew.caller(
-              keeper + 1 + i,
-              nodes,
-              MetadataClients.ATTEMPT_MAX,
-              options.patience(),
-              curatorRandom.split());
-      workload.running.add(workload.threads.submit(curators.task(i, caller, workload.stop)));
-    }
-    if (options.jails().isPresent()) {
-      List<Caller> callers = new ArrayList<>();
-      for (int i = 0; i < PrepareRaceClients.CLIENTS; i++) {
-        int process = keeper + 1 + MetadataClients.CLIENTS + i;
-        callers.add(
-            crew.caller(
-                process,
-                nodes,
-                MetadataClients.ATTEMPT_MAX,
-                options.patience(),
-                curatorRandom.split()));
-      }
-      workload.running.add(
-          workload.threads.submit(
-              new PrepareRaceClients(ground, callers, workload.threads, workload.stop)));
-    }
+    Workload workload = new Workload(nodes, history, book, stopwatch, options);
+    workload.startImageClient(sources);
+    workload.startSetClients();
+    workload.startClients();
+    workload.startStaleReadProbe();
+    workload.startMetadataClients();
+    workload.startPrepareRaces();
     return workload;
   }
 
-  /** Creates the callers of all clients. */
-  private record Crew(
-      WorkloadOptions options,
-      String run,
-      Supplier<List<Node>> nodes,
-      HistoryWriter history,
-      SuccessCounts tally,
-      CountDownLatch abort,
-      UnaryCaller grpc,
-      UnaryCaller connect) {
-    private Crew(
-        WorkloadOptions options,
-        String run,
-        Supplier<List<Node>> nodes,
-        HistoryWriter history,
-        SuccessCounts tally,
-        CountDownLatch abort) {
-      this(options, run, nodes, history, tally, abort, GrpcCaller.FAIL_FAST, new ConnectCaller());
-    }
+  private void startImageClient(ImageSources sources) {
+    Caller caller = caller(IMAGES, nodes, ATTEMPT_MAX, ImageClient.PATIENCE, randomOf(IMAGES));
+    ImageClient images = new ImageClient(ground, caller, sources, stop, ending.release());
+    Duration max = ImageClient.SET_UP_MAX;
+    images.setUp(
+        curators.lastingAsset(), caller(IMAGES + 1, nodes, max, max, new SplittableRandom(IMAGES)));
+    imageChecksums.addAll(images.checksums());
+    submit(images);
+  }
 
-    private Caller caller(int process, SplittableRandom random) {
-      return caller(process, nodes, options.callMax(), options.patience(), random);
-    }
+  private void startSetClients() {
+    List<Caller> callers =
+        IntStream.range(SETS, SETS + SetClients.CLIENTS)
+            .mapToObj(process -> caller(process, ATTEMPT_MAX, randomOf(process)))
+            .toList();
+    submit(new SetClients(ground, callers, sets, threads, ending));
+  }
 
-    private Caller caller(
-        int process,
-        Supplier<List<Node>> at,
-        Duration attemptMax,
-        Duration patience,
-        SplittableRandom random) {
-      RecordedCalls calls =
-          new RecordedCalls(
-              process,
-              process % 2 == 0 ? grpc : connect,
-              at,
-              history,
-              tally,
-              attemptMax,
-              random.split(),
-              abort);
-      return new Caller(calls, random, patience, run + "-k" + process);
+  private void startClients() {
+    for (int i = 0; i < Client.CLIENTS; i++) {
+      submit(new Client(ground, caller(i, ATTEMPT_MAX, random.split()), run + "-c" + i, i, ending));
     }
   }
 
+  private void startStaleReadProbe() {
+    SplittableRandom own = new SplittableRandom(~ground.options().seed());
+    StaleReadProbe.Callers callers =
+        (thread, at, attemptMax, patience) ->
+            caller(PROBE + thread, at, attemptMax, patience, own.split());
+    new StaleReadProbe(anchors.id(BEACON_ANCHOR), nodes, ground.book(), stop, callers)
+        .tasks()
+        .forEach(this::submit);
+  }
+
+  private void startMetadataClients() {
+    for (int i = 0; i < MetadataClients.CLIENTS; i++) {
+      submit(curators.task(i, impatientCaller(CURATORS + i), stop));
+    }
+  }
+
+  private void startPrepareRaces() {
+    List<Caller> callers = IntStream.range(RACERS, IMAGES).mapToObj(this::impatientCaller).toList();
+    submit(new PrepareRaceClients(ground, callers, threads, stop));
+  }
+
+  private void submit(Runnable client) {
+    running.add(threads.submit(client));
+  }
+
+  private SplittableRandom randomOf(int process) {
+    return new SplittableRandom(ground.options().seed() + process);
+  }
+
+  private Caller impatientCaller(int process) {
+    return caller(process, MetadataClients.ATTEMPT_MAX, curatorRandom.split());
+  }
+
+  private Caller caller(int process, Duration attemptMax, SplittableRandom own) {
+    return caller(process, nodes, attemptMax, PATIENCE, own);
+  }
+
+  private Caller caller(
+      int process,
+      Supplier<List<Node>> at,
+      Duration attemptMax,
+      Duration patience,
+      SplittableRandom own) {
+    UnaryCaller protocol = process % 2 == 0 ? GrpcCaller.FAIL_FAST : connect;
+    RecordedCalls calls =
+        new RecordedCalls(process, protocol, at, history, attemptMax, own.split(), abort);
+    return new Caller(calls, own, patience, run + "-k" + process);
+  }
+
   /**
-   * Stops all clients after their current call. Their leases stay.
+   * Stops all clients after their current call, releases leases, closes sessions and purges deleted
+   * assets. Only for use after all faults are over.
    *
    * @throws AssertionError if a client does not end in time or has failed
    */
-  public void stop() {
-    end(false);
-  }
-
-  /**
-   * Like {@link #stop}, but also releases leases, closes sessions and purges deleted assets. Only
-   * for use after all faults are over.
-   */
   public void quiesce() {
-    end(true);
-    curators.finish();
-  }
-
-  private void end(boolean releasing) {
-    release = releasing;
+    release = true;
     stop.countDown();
-    Duration most = options.patience().plus(options.callMax());
-    long deadline = System.nanoTime() + (releasing ? most.plus(RELEASE_MAX) : most).toNanos();
+    long deadline = System.nanoTime() + PATIENCE.plus(ATTEMPT_MAX).plus(RELEASE_MAX).toNanos();
     for (Future<?> client : running) {
       try {
         client.get(Math.max(1, deadline - System.nanoTime()), TimeUnit.NANOSECONDS);
@@ -289,11 +234,7 @@ public final class Workload implements AutoCloseable {
         throw new IllegalStateException(e);
       }
     }
-  }
-
-  /** Returns the number of successful calls of a kind. Thread-safe. */
-  public long succeeded(Kind kind) {
-    return tally.of(kind);
+    curators.finish();
   }
 
   /**
@@ -313,15 +254,6 @@ public final class Workload implements AutoCloseable {
     return anchors.canaryWrite(most);
   }
 
-  /**
-   * Reads the cluster's content linearizably. Retries for a minute.
-   *
-   * @param client reads without recording
-   */
-  public FinalState finalState(AssetClient client) {
-    return FinalStates.read(client);
-  }
-
   /** Returns the checksums of the images, which the workload damages on purpose and purges last. */
   public Set<String> imageChecksums() {
     return Set.copyOf(imageChecksums);
@@ -329,14 +261,14 @@ public final class Workload implements AutoCloseable {
 
   /** Returns the sessions whose closing was acknowledged. */
   public Set<String> closedSessions() {
-    return Set.copyOf(closedSessions);
+    return Set.copyOf(ground.closedSessions());
   }
 
   /**
    * Returns the verdict of the clients' own checks of uploads, prepared files and their sources.
    */
   public Verdict bytesVerdict() {
-    return violations.verdict();
+    return Verdict.of(CheckNames.BYTES, bytes);
   }
 
   /** Returns the verdicts on sets and on the directories that they were prepared into. */

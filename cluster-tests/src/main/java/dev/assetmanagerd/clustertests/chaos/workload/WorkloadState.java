@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.workload;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.clustertests.client.LeaseBook;
+import dev.assetmanagerd.clustertests.observe.Findings;
 import java.util.List;
 import java.util.Set;
 
@@ -19,7 +20,7 @@ record WorkloadState(
     List<Asset> anchors,
     LeaseBook book,
     LeaseStopwatch stopwatch,
-    Violations violations,
+    Findings findings,
     Set<String> closedSessions) {
   WorkloadState {
     anchors = List.copyOf(anchors);

@@ -49,7 +49,6 @@ final class RecordedCallsTest {
               GrpcCaller.FAIL_FAST,
               cluster::nodes,
               history,
-              new SuccessCounts(),
               Duration.ofSeconds(1),
               new SplittableRandom(1),
               new CountDownLatch(1));

@@ -11,16 +11,15 @@ import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-final class WeightedStepsTest {
+final class StepTest {
   private static final int DRAWS = 200_000;
 
   @Test
   void stepsAreChosenByWeight() {
     Map<Step, Long> drawn = new EnumMap<>(Step.class);
     SplittableRandom random = new SplittableRandom(7);
-    WeightedSteps mix = WeightedSteps.ofAll();
     for (int i = 0; i < DRAWS; i++) {
-      drawn.merge(mix.draw(random), 1L, Long::sum);
+      drawn.merge(Step.draw(random), 1L, Long::sum);
     }
     double sum = Arrays.stream(Step.values()).mapToInt(Step::weight).sum();
     for (Step step : Step.values()) {
@@ -37,13 +36,6 @@ final class WeightedStepsTest {
 
   private static List<Step> draws(long seed) {
     SplittableRandom random = new SplittableRandom(seed);
-    return Stream.generate(() -> WeightedSteps.ofAll().draw(random)).limit(100).toList();
-  }
-
-  @Test
-  void excludedStepIsNeverChosen() {
-    SplittableRandom random = new SplittableRandom(5);
-    WeightedSteps mix = WeightedSteps.ofAll().without(Step.PREPARE);
-    assertThat(Stream.generate(() -> mix.draw(random)).limit(DRAWS)).doesNotContain(Step.PREPARE);
+    return Stream.generate(() -> Step.draw(random)).limit(100).toList();
   }
 }
