@@ -2,9 +2,10 @@ package dev.assetmanagerd.clustertests;
 
 import dev.assetmanagerd.clustertests.network.Loopback;
 import dev.assetmanagerd.clustertests.network.Network;
+import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.s3server.TestJvm;
+import java.net.URI;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -77,18 +78,19 @@ public record ClusterOptions(
         nodes, directory, more, jvmArguments, failPoints, fakeTime, network, planted, encryption);
   }
 
+  /** Returns a copy whose nodes keep their blobs in a bucket of an {@link S3Server}. */
+  public ClusterOptions withBucket(URI endpoint, String bucket) {
+    return with("STORAGE_BACKEND", "s3")
+        .with("S3_BUCKET", bucket)
+        .with("S3_ENDPOINT", endpoint.toString())
+        .with("S3_ACCESS_KEY_ID", S3Server.KEY)
+        .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
+  }
+
   /** Returns a copy with these JVM arguments instead of the default ones. */
   public ClusterOptions withJvm(List<String> arguments) {
     return new ClusterOptions(
-        nodes,
-        directory,
-        settings,
-        new ArrayList<>(arguments),
-        failPoints,
-        fakeTime,
-        network,
-        planted,
-        encryption);
+        nodes, directory, settings, arguments, failPoints, fakeTime, network, planted, encryption);
   }
 
   /**

@@ -142,38 +142,25 @@ public final class Node {
 
   /** Returns whether the node reports that it is ready. False if it does not answer. */
   public boolean isReady() {
-    HttpRequest request = HttpRequest.newBuilder(uri("/readyz")).timeout(PROBE_MAX).build();
-    try {
-      return http.send(request, HttpResponse.BodyHandlers.discarding()).statusCode() == 200;
-    } catch (IOException notYet) {
-      return false;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException(e);
-    }
+    return probe("/readyz").filter(answer -> answer.statusCode() == 200).isPresent();
   }
 
   /** Returns whether the API answers, even if the node is not ready. */
   public boolean isAnswering() {
-    HttpRequest request = HttpRequest.newBuilder(uri("/livez")).timeout(PROBE_MAX).build();
-    try {
-      return http.send(request, HttpResponse.BodyHandlers.discarding()).statusCode() == 200;
-    } catch (IOException notYet) {
-      return false;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new IllegalStateException(e);
-    }
+    return probe("/livez").filter(answer -> answer.statusCode() == 200).isPresent();
   }
 
   /** Returns the node's wall clock in whole seconds. Empty if the node does not answer. */
   public Optional<Instant> wallTime() {
-    HttpRequest request = HttpRequest.newBuilder(uri("/livez")).timeout(PROBE_MAX).build();
+    return probe("/livez")
+        .flatMap(answer -> answer.headers().firstValue("date"))
+        .map(date -> Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date)));
+  }
+
+  private Optional<HttpResponse<Void>> probe(String path) {
+    HttpRequest request = HttpRequest.newBuilder(uri(path)).timeout(PROBE_MAX).build();
     try {
-      return http.send(request, HttpResponse.BodyHandlers.discarding())
-          .headers()
-          .firstValue("date")
-          .map(date -> Instant.from(DateTimeFormatter.RFC_1123_DATE_TIME.parse(date)));
+      return Optional.of(http.send(request, HttpResponse.BodyHandlers.discarding()));
     } catch (IOException silent) {
       return Optional.empty();
     } catch (InterruptedException e) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
+import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -12,7 +13,6 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -113,15 +113,7 @@ public final class NodeFiles {
   }
 
   public void deleteAll() throws IOException {
-    delete(data);
-  }
-
-  public void delete(Path directory) throws IOException {
-    try (Stream<Path> below = Files.walk(directory)) {
-      for (Path path : below.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(path);
-      }
-    }
+    DurableFiles.deleteRecursively(data);
   }
 
   private static void overwrite(Path file, long at, byte[] bytes) throws IOException {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.io.Closer;
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.network.Host;
 import dev.assetmanagerd.node.v1.NodeStatus;
 import dev.assetmanagerd.process.FailPoint;
@@ -14,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -22,7 +22,6 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.awaitility.core.ConditionTimeoutException;
 import org.jspecify.annotations.Nullable;
 
@@ -536,13 +535,8 @@ public final class TestCluster implements AutoCloseable {
   }
 
   private static void deleteRecursively(Path directory) {
-    if (!Files.exists(directory)) {
-      return;
-    }
-    try (Stream<Path> below = Files.walk(directory)) {
-      for (Path path : below.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(path);
-      }
+    try {
+      DurableFiles.deleteRecursively(directory);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

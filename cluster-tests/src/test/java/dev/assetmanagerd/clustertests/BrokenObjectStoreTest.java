@@ -1,6 +1,5 @@
 package dev.assetmanagerd.clustertests;
 
-import static dev.assetmanagerd.clustertests.CacheProbe.sha256;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.Asset;
@@ -16,6 +15,7 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.client.Uploads;
 import dev.assetmanagerd.s3server.Fault;
 import dev.assetmanagerd.s3server.FaultProxy;
@@ -120,11 +120,7 @@ final class BrokenObjectStoreTest {
             1,
             options ->
                 options
-                    .with("STORAGE_BACKEND", "s3")
-                    .with("S3_BUCKET", bucket)
-                    .with("S3_ENDPOINT", proxy.endpoint().toString())
-                    .with("S3_ACCESS_KEY_ID", "key")
-                    .with("S3_SECRET_ACCESS_KEY", "secret")
+                    .withBucket(proxy.endpoint(), bucket)
                     .with("STORAGE_TIMEOUT", "12s")
                     .with("DOWNLOAD_TIMEOUT", "5s"));
     node = cluster.leader();
@@ -218,7 +214,7 @@ final class BrokenObjectStoreTest {
               .getAsset(
                   GetAssetRequest.newBuilder().setId("wanted-" + name).setEnsureLocal(true).build())
               .getLocalPath();
-      assertThat(sha256(Path.of(path))).as("what GetAsset names").isEqualTo(wanted.sha256());
+      assertThat(Sha256Sum.of(Path.of(path))).as("what GetAsset names").isEqualTo(wanted.sha256());
     }
 
     private void prepare() throws Exception {
@@ -232,7 +228,7 @@ final class BrokenObjectStoreTest {
                       .setPreparedFor(name)
                       .build())
               .getAssetPathsOrThrow(id);
-      assertThat(sha256(Path.of(path))).as("what is prepared").isEqualTo(placed.sha256());
+      assertThat(Sha256Sum.of(Path.of(path))).as("what is prepared").isEqualTo(placed.sha256());
     }
 
     private void register() throws Exception {

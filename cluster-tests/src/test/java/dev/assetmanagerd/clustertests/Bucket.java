@@ -19,12 +19,7 @@ record Bucket(S3Server server, String name) {
   }
 
   ClusterOptions asStore(ClusterOptions options) {
-    return options
-        .with("STORAGE_BACKEND", "s3")
-        .with("S3_BUCKET", name)
-        .with("S3_ENDPOINT", server.endpoint().toString())
-        .with("S3_ACCESS_KEY_ID", S3Server.KEY)
-        .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
+    return options.withBucket(server.endpoint(), name);
   }
 
   void copyTo(Bucket target, Predicate<String> wanted) {

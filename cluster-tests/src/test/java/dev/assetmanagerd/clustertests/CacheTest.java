@@ -6,7 +6,6 @@ import static dev.assetmanagerd.clustertests.CacheProbe.localPath;
 import static dev.assetmanagerd.clustertests.CacheProbe.metric;
 import static dev.assetmanagerd.clustertests.CacheProbe.onNfs;
 import static dev.assetmanagerd.clustertests.CacheProbe.received;
-import static dev.assetmanagerd.clustertests.CacheProbe.sha256;
 import static dev.assetmanagerd.clustertests.CacheProbe.stub;
 import static dev.assetmanagerd.clustertests.CacheProbe.upload;
 import static dev.assetmanagerd.clustertests.network.Shell.succeeds;
@@ -23,6 +22,7 @@ import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.s3server.FaultProxy;
 import dev.assetmanagerd.s3server.S3Server;
 import io.grpc.Status;
@@ -79,13 +79,7 @@ final class CacheTest {
           clusters.start(
               3,
               options ->
-                  options
-                      .with("STORAGE_BACKEND", "s3")
-                      .with("S3_BUCKET", bucket)
-                      .with("S3_PREFIX", "vm/assets")
-                      .with("S3_ENDPOINT", counting.endpoint().toString())
-                      .with("S3_ACCESS_KEY_ID", "key")
-                      .with("S3_SECRET_ACCESS_KEY", "secret"));
+                  options.withBucket(counting.endpoint(), bucket).with("S3_PREFIX", "vm/assets"));
       Asset asset = oneDownloadServesAll(cluster, "s3");
 
       assertThat(counting.count("GET", "/" + asset.getLocation()))
@@ -127,7 +121,7 @@ final class CacheTest {
     Asset asset = upload(cluster.leader(), "image", content);
 
     for (Node node : cluster.nodes()) {
-      assertThat(sha256(Path.of(localPath(node, asset.getId())))).isEqualTo(content.sha256());
+      assertThat(Sha256Sum.of(Path.of(localPath(node, asset.getId())))).isEqualTo(content.sha256());
       assertThat(received(node, "nfs")).isEqualTo(content.size());
       assertThat(received(node, "peer")).isZero();
     }
@@ -140,7 +134,7 @@ final class CacheTest {
     Asset asset = upload(cluster.leader(), "image", content);
 
     Path file = Path.of(onlyElement(askAtOnce(node, asset.getId())));
-    assertThat(sha256(file)).isEqualTo(content.sha256());
+    assertThat(Sha256Sum.of(file)).isEqualTo(content.sha256());
     assertThat(file).startsWith(node.dataDirectory().resolveSibling("cache"));
     assertThat(metric(node, "assetmanager_cache_fetches_total")).isEqualTo(1);
     assertThat(received(node, store)).isEqualTo(content.size());
@@ -148,14 +142,14 @@ final class CacheTest {
     // The store is not read again, because the other nodes copy from the first one.
     for (Node other : cluster.nodes()) {
       Path copy = Path.of(localPath(other, asset.getId()));
-      assertThat(sha256(copy)).isEqualTo(content.sha256());
+      assertThat(Sha256Sum.of(copy)).isEqualTo(content.sha256());
       assertThat(received(other, "peer")).isEqualTo(other == node ? 0L : content.size());
       assertThat(received(other, store)).isEqualTo(other == node ? content.size() : 0L);
     }
 
     corrupt(file);
     assertThat(localPath(node, asset.getId())).isEqualTo(file.toString());
-    assertThat(sha256(file)).isEqualTo(content.sha256());
+    assertThat(Sha256Sum.of(file)).isEqualTo(content.sha256());
     assertThat(metric(node, "assetmanager_cache_corrupt_total")).isEqualTo(1);
     assertThat(metric(node, "assetmanager_cache_fetches_total")).isEqualTo(2);
     return asset;
@@ -180,7 +174,7 @@ final class CacheTest {
       String lease = acquire(node, "image-0");
       var unusedLease = acquire(node, "image-1");
       for (int i = 0; i < 2; i++) {
-        assertThat(sha256(Path.of(localPath(node, "image-" + i))))
+        assertThat(Sha256Sum.of(Path.of(localPath(node, "image-" + i))))
             .isEqualTo(contents.get(i).sha256());
       }
       List<String> before = filesBelow(disk);
@@ -201,9 +195,10 @@ final class CacheTest {
 
       var unusedRelease =
           stub(node).releaseAsset(ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
-      assertThat(sha256(Path.of(localPath(node, "image-2")))).isEqualTo(contents.get(2).sha256());
+      assertThat(Sha256Sum.of(Path.of(localPath(node, "image-2"))))
+          .isEqualTo(contents.get(2).sha256());
       assertThat(metric(node, "assetmanager_cache_evictions_total")).isEqualTo(1);
-      assertThat(sha256(prepare(node, jail, "image-2"))).isEqualTo(contents.get(2).sha256());
+      assertThat(Sha256Sum.of(prepare(node, jail, "image-2"))).isEqualTo(contents.get(2).sha256());
     } finally {
       // Lazily, because the node still has files open there until it is stopped below.
       assertThat(succeeds("umount", "-l", disk.toString())).as("unmounting").isTrue();

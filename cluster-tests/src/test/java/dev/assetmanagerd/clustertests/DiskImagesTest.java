@@ -3,7 +3,6 @@ package dev.assetmanagerd.clustertests;
 import static dev.assetmanagerd.clustertests.CacheProbe.CALL_MAX;
 import static dev.assetmanagerd.clustertests.CacheProbe.localPath;
 import static dev.assetmanagerd.clustertests.CacheProbe.onNfs;
-import static dev.assetmanagerd.clustertests.CacheProbe.sha256;
 import static dev.assetmanagerd.clustertests.CacheProbe.stub;
 import static dev.assetmanagerd.clustertests.CacheProbe.upload;
 import static dev.assetmanagerd.clustertests.network.Shell.succeeds;
@@ -17,6 +16,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.client.Uploads;
 import dev.assetmanagerd.s3server.S3Server;
 import io.grpc.Metadata;
@@ -138,9 +138,9 @@ final class DiskImagesTest {
 
     for (Path copy : copies()) {
       assertThat(copy.toString()).doesNotEndWith(".part");
-      assertThat(sha256(copy)).isEqualTo(content.sha256());
+      assertThat(Sha256Sum.of(copy)).isEqualTo(content.sha256());
     }
-    assertThat(sha256(prepare(node, work.resolve("vm-2")))).isEqualTo(content.sha256());
+    assertThat(Sha256Sum.of(prepare(node, work.resolve("vm-2")))).isEqualTo(content.sha256());
   }
 
   private List<Path> copies() throws IOException {
@@ -154,13 +154,7 @@ final class DiskImagesTest {
     return switch (store) {
       case "local" -> options.with("LOCAL_STORAGE_PATH", blobs.toString());
       case "nfs" -> onNfs(options).with("NFS_PATH", blobs.toString());
-      default ->
-          options
-              .with("STORAGE_BACKEND", "s3")
-              .with("S3_BUCKET", bucket)
-              .with("S3_ENDPOINT", S3Server.shared().endpoint().toString())
-              .with("S3_ACCESS_KEY_ID", "key")
-              .with("S3_SECRET_ACCESS_KEY", "secret");
+      default -> options.withBucket(S3Server.shared().endpoint(), bucket);
     };
   }
 

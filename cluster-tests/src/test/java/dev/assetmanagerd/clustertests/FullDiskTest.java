@@ -8,12 +8,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
-import dev.assetmanagerd.clustertests.client.Uploads;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -123,14 +120,7 @@ final class FullDiskTest {
   }
 
   private Asset upload(String id, int bytes) throws CallFailedException {
-    UploadAssetMetadata metadata =
-        UploadAssetMetadata.newBuilder()
-            .setId(id)
-            .setName(id)
-            .setType(AssetType.ASSET_TYPE_ROOTFS)
-            .build();
-    return Uploads.overGrpc(
-        node.channel(), metadata, new RandomContent(id.hashCode(), bytes).open(), CALL_MAX);
+    return CacheProbe.upload(node, id, new RandomContent(id.hashCode(), bytes));
   }
 
   private String prepare(String vm, String id) {

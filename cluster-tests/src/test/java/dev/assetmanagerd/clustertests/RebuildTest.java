@@ -3,6 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import java.time.Duration;
 import java.util.List;
@@ -94,7 +95,7 @@ final class RebuildTest {
     Node leader = cluster.leader();
     cluster.kill(victim);
     NodeFiles files = new NodeFiles(victim);
-    files.delete(files.raft());
+    DurableFiles.deleteRecursively(files.raft());
     cluster.pause(leader);
 
     CompletableFuture<CommandResult> rebuild =

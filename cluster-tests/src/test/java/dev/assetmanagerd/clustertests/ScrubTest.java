@@ -5,13 +5,13 @@ import static dev.assetmanagerd.clustertests.CacheProbe.localPath;
 import static dev.assetmanagerd.clustertests.CacheProbe.metric;
 import static dev.assetmanagerd.clustertests.CacheProbe.received;
 import static dev.assetmanagerd.clustertests.CacheProbe.rot;
-import static dev.assetmanagerd.clustertests.CacheProbe.sha256;
 import static dev.assetmanagerd.clustertests.CacheProbe.upload;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.clustertests.client.RandomContent;
+import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -40,7 +40,7 @@ final class ScrubTest {
     await("the blob is repaired from the copy of a follower")
         .atMost(CALL_MAX)
         .until(() -> store(cluster, "repaired_total") == 1);
-    assertThat(sha256(blob)).isEqualTo(content.sha256());
+    assertThat(Sha256Sum.of(blob)).isEqualTo(content.sha256());
     assertThat(store(cluster, "corrupt_total")).isEqualTo(1);
     assertThat(store(cluster, "unrepaired")).isZero();
     assertThat(received(cluster.leader(), "peer")).isEqualTo(content.size());
@@ -50,10 +50,10 @@ final class ScrubTest {
     await("the copy is fetched again")
         .atMost(CALL_MAX)
         .until(() -> metric(holder, "assetmanager_scrub_repaired_total{place=\"cache\"}") == 1);
-    assertThat(sha256(copy)).isEqualTo(content.sha256());
+    assertThat(Sha256Sum.of(copy)).isEqualTo(content.sha256());
 
     for (Node node : cluster.nodes()) {
-      assertThat(sha256(Path.of(localPath(node, asset.getId()))))
+      assertThat(Sha256Sum.of(Path.of(localPath(node, asset.getId()))))
           .as("at %s", node)
           .isEqualTo(content.sha256());
     }

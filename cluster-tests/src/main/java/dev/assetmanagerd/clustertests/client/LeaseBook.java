@@ -81,11 +81,6 @@ public final class LeaseBook {
     return held.containsKey(lease.leaseId());
   }
 
-  /** Returns all assets that clients have ever tried to lease. */
-  public Collection<String> assets() {
-    return List.copyOf(accounts.keySet());
-  }
-
   /** Starts an observation of lease counts. */
   public Look look() {
     return new Look();

@@ -11,7 +11,6 @@ import dev.assetmanagerd.lease.v1.Session;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /** Reads all leases and sessions of a cluster, page by page. */
@@ -23,12 +22,18 @@ public final class LeaseLists {
 
   /** Returns all leases, ordered by id. */
   public static List<Lease> leases(AssetClient client) throws CallFailedException {
+    return leases(client, CALL_MAX);
+  }
+
+  /** Does the same with another time limit for each page. */
+  public static List<Lease> leases(AssetClient client, Duration timeout)
+      throws CallFailedException {
     List<Lease> leases = new ArrayList<>();
     String token = "";
     do {
       ListLeasesRequest request =
           ListLeasesRequest.newBuilder().setPageSize(PAGE_MAX).setPageToken(token).build();
-      ListLeasesResponse page = call(client, stub -> stub.listLeases(request));
+      ListLeasesResponse page = call(client, timeout, stub -> stub.listLeases(request));
       leases.addAll(page.getLeasesList());
       token = page.getNextPageToken();
     } while (!token.isEmpty());
@@ -42,19 +47,18 @@ public final class LeaseLists {
     do {
       ListSessionsRequest request =
           ListSessionsRequest.newBuilder().setPageSize(PAGE_MAX).setPageToken(token).build();
-      ListSessionsResponse page = call(client, stub -> stub.listSessions(request));
+      ListSessionsResponse page = call(client, CALL_MAX, stub -> stub.listSessions(request));
       sessions.addAll(page.getSessionsList());
       token = page.getNextPageToken();
     } while (!token.isEmpty());
     return sessions;
   }
 
-  private static <T> T call(AssetClient client, Function<LeaseServiceBlockingStub, T> call)
+  private static <T> T call(
+      AssetClient client, Duration timeout, Function<LeaseServiceBlockingStub, T> call)
       throws CallFailedException {
     return client.over(
         channel ->
-            call.apply(
-                LeaseServiceGrpc.newBlockingStub(channel)
-                    .withDeadlineAfter(CALL_MAX.toMillis(), TimeUnit.MILLISECONDS)));
+            call.apply(LeaseServiceGrpc.newBlockingStub(channel).withDeadlineAfter(timeout)));
   }
 }

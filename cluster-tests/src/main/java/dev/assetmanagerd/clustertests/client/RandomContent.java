@@ -3,8 +3,6 @@ package dev.assetmanagerd.clustertests.client;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.security.MessageDigest;
-import java.util.HexFormat;
 import java.util.SplittableRandom;
 
 /**
@@ -22,12 +20,7 @@ public record RandomContent(long seed, long size) {
   /** Returns the SHA-256 of all bytes in lower-case hexadecimal. */
   public String sha256() {
     try (InputStream bytes = open()) {
-      MessageDigest digest = Sha256Sum.newDigest();
-      byte[] buffer = new byte[64 << 10];
-      for (int n = bytes.read(buffer); n >= 0; n = bytes.read(buffer)) {
-        digest.update(buffer, 0, n);
-      }
-      return HexFormat.of().formatHex(digest.digest());
+      return Sha256Sum.of(bytes);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -2,21 +2,17 @@ package dev.assetmanagerd.clustertests.observe;
 
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
+import dev.assetmanagerd.clustertests.client.LeaseLists;
 import dev.assetmanagerd.lease.v1.Lease;
-import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
-import dev.assetmanagerd.lease.v1.ListLeasesRequest;
-import dev.assetmanagerd.lease.v1.ListLeasesResponse;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongBinaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -37,8 +33,6 @@ public final class LeaseWatch extends Observer {
   /** A longer time without an answer counts as time without a leader. */
   private static final Duration ANSWER_MAX = Duration.ofMillis(700);
 
-  private static final int PAGE_MAX = 1000;
-
   /** One measured lease. Times are those of {@link System#nanoTime}. */
   private static final class Watched {
     private final @Nullable Promise promise;
@@ -55,7 +49,6 @@ public final class LeaseWatch extends Observer {
   private final AssetClient client;
   private final Map<String, Watched> watched = new ConcurrentHashMap<>();
   private final List<Look> looks = new ArrayList<>();
-  private final LongSummaryStatistics stamps = new LongSummaryStatistics();
 
   /** Creates a stopwatch that reads through this client. */
   public LeaseWatch(AssetClient client) {
@@ -104,46 +97,20 @@ public final class LeaseWatch extends Observer {
     }
   }
 
-  private synchronized void stamp(long unixSeconds) {
-    stamps.accept(unixSeconds);
-  }
-
   private synchronized @Nullable Long missedBy(Watched lease) {
     return lease.missedBy;
   }
 
   private Set<String> list() throws CallFailedException {
     Set<String> ids = new HashSet<>();
-    String token = "";
-    do {
-      ListLeasesRequest request =
-          ListLeasesRequest.newBuilder().setPageSize(PAGE_MAX).setPageToken(token).build();
-      ListLeasesResponse page =
-          client.over(
-              channel ->
-                  LeaseServiceGrpc.newBlockingStub(channel)
-                      .withDeadlineAfter(CALL_MAX.toMillis(), TimeUnit.MILLISECONDS)
-                      .listLeases(request));
-      for (Lease lease : page.getLeasesList()) {
-        ids.add(lease.getId());
-        stamp(lease.getAcquiredAt());
-      }
-      token = page.getNextPageToken();
-    } while (!token.isEmpty());
+    for (Lease lease : LeaseLists.leases(client, CALL_MAX)) {
+      ids.add(lease.getId());
+    }
     return ids;
   }
 
   /**
-   * Compares all lifetimes with their promises. Must be called after {@link #stop}. Time without
-   * answers counts as time without a leader.
-   */
-  public List<String> brokenPromises() {
-    return brokenPromises(this::leaderless);
-  }
-
-  /**
-   * Like {@link #brokenPromises()}, with better knowledge of the time without a leader, because the
-   * intervals between looks are too long to notice a hand-over.
+   * Compares all lifetimes with their promises. Must be called after {@link #stop}.
    *
    * @param leaderless returns the longest possible time without a leader between two times of
    *     {@link System#nanoTime}, in nanoseconds

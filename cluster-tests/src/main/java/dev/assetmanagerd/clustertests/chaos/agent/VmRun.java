@@ -93,11 +93,7 @@ public final class VmRun {
         ClusterOptions.of(3, directory)
             .withEncryption(ofNodes)
             .with("UNDELETE_WINDOW", "24h")
-            .with("STORAGE_BACKEND", "s3")
-            .with("S3_BUCKET", store.newBucket())
-            .with("S3_ENDPOINT", store.endpoint().toString())
-            .with("S3_ACCESS_KEY_ID", S3Server.KEY)
-            .with("S3_SECRET_ACCESS_KEY", S3Server.SECRET);
+            .withBucket(store.endpoint(), store.newBucket());
     try (TestCluster nodes = TestCluster.start(options);
         Closer all = Closer.create()) {
       nodes.giveHeadStarts();

@@ -2,6 +2,7 @@ package dev.assetmanagerd.clustertests.chaos.nemesis;
 
 import static org.awaitility.Awaitility.await;
 
+import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.clustertests.CommandResult;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.NodeFiles;
@@ -101,7 +102,7 @@ final class FileDamageFaults {
         scene,
         "lost-snapshot",
         files -> {
-          files.delete(files.databaseDirectory());
+          DurableFiles.deleteRecursively(files.databaseDirectory());
           Files.delete(files.snapshot());
         });
   }

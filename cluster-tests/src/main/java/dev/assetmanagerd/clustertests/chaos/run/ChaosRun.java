@@ -1,5 +1,6 @@
 package dev.assetmanagerd.clustertests.chaos.run;
 
+import com.google.common.base.Throwables;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
@@ -279,8 +280,7 @@ final class ChaosRun {
   }
 
   static Verdict failed(String check, Throwable e) {
-    java.io.StringWriter text = new java.io.StringWriter();
-    e.printStackTrace(new java.io.PrintWriter(text));
-    return Verdict.of(check, List.of(new Finding(text.toString(), List.of())), Map.of());
+    String text = Throwables.getStackTraceAsString(e);
+    return Verdict.of(check, List.of(new Finding(text, List.of())), Map.of());
   }
 }

@@ -177,13 +177,7 @@ final class RunResources implements AutoCloseable {
     objects = Optional.of((key, bytes, position) -> server.damage(bucket, key, bytes));
     FaultProxy proxy = keep(FaultProxy.start(server.endpoint()));
     storeLine = Optional.of(proxy);
-    options =
-        options
-            .with("STORAGE_BACKEND", "s3")
-            .with("S3_BUCKET", bucket)
-            .with("S3_ENDPOINT", proxy.endpoint().toString())
-            .with("S3_ACCESS_KEY_ID", "key")
-            .with("S3_SECRET_ACCESS_KEY", "secret");
+    options = options.withBucket(proxy.endpoint(), bucket);
   }
 
   private void startBuilder() {

@@ -120,19 +120,12 @@ final class Caller {
 
     <Q extends Message, S extends Message> Ended<Answer<S>> unary(
         MethodDescriptor<Q, S> method, Q request, Function<Answer<S>, Value> value) {
-      return calls.make(
-          new Plan<>(
-              kind,
-              assets,
-              input,
-              headers,
-              key,
-              (caller, node, all, timeout) -> {
-                first.run();
-                return caller.call(node, method, request, all, timeout);
-              },
-              value),
-          within);
+      return attempts(
+          (caller, node, all, timeout) -> {
+            first.run();
+            return caller.call(node, method, request, all, timeout);
+          },
+          value);
     }
 
     /** For a stream, or a request that depends on the node. */
@@ -147,16 +140,9 @@ final class Caller {
 
     Ended<Asset> upload(
         UploadAssetMetadata metadata, RandomContent content, Function<Asset, Value> value) {
-      return calls.make(
-          new Plan<>(
-              kind,
-              assets,
-              input,
-              headers,
-              key,
-              (caller, node, all, timeout) -> caller.upload(node, metadata, content, all, timeout),
-              value),
-          within);
+      return attempts(
+          (caller, node, all, timeout) -> caller.upload(node, metadata, content, all, timeout),
+          value);
     }
   }
 }

@@ -50,8 +50,7 @@ public final class Workload implements AutoCloseable {
   private static final int RUN_ID_CHARS = 6;
   private static final int ASSETS = 240;
 
-  // The first process numbers of the callers. A number also chooses the protocol and the first
-  // node.
+  // Where each group's process numbers start. A number also chooses the protocol and first node.
   private static final int ANCHORS = Client.CLIENTS;
   private static final int PROBE = ANCHORS + 1;
   private static final int KEEPER = PROBE + StaleReadProbe.PROCESSES;
