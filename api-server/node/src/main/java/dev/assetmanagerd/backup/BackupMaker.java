@@ -268,7 +268,7 @@ final class BackupMaker {
       BackupDestination place, Backup begun, StagedBackup copy, BackupWorkDirectory work)
       throws IOException {
     Path file = work.directory().resolve(options.fileName(begun.getId()));
-    StagedBackup.Written written;
+    BackupManifest.Part written;
     try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file), 256 << 10)) {
       written = copy.write(out);
     }
@@ -295,7 +295,7 @@ final class BackupMaker {
   }
 
   private static void keep(
-      BackupDestination place, Path file, Backup begun, StagedBackup.Written written)
+      BackupDestination place, Path file, Backup begun, BackupManifest.Part written)
       throws IOException {
     try {
       place.put(file, begun.getLocation(), new Sha256(written.sha256()), written.sizeBytes());

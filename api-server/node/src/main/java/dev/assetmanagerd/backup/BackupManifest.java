@@ -7,10 +7,10 @@ import com.google.gson.JsonParser;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryCounts;
+import dev.assetmanagerd.storage.blob.Sha256;
 import java.nio.charset.StandardCharsets;
 import java.time.DateTimeException;
 import java.time.Instant;
-import java.util.regex.Pattern;
 
 /**
  * Description of a backup, stored as its first entry.
@@ -44,10 +44,8 @@ public record BackupManifest(
   /** Version of the backup's file format. */
   static final int FORMAT = 1;
 
-  private static final Pattern SHA256 = Pattern.compile("[0-9a-f]{64}");
-
   /**
-   * Size and digest of an entry.
+   * Size and digest of an entry, or of a whole backup.
    *
    * @param sizeBytes size
    * @param sha256 lower-case hexadecimal
@@ -154,7 +152,7 @@ public record BackupManifest(
 
   private static String digest(JsonObject json, String field) throws BadBackupException {
     String text = text(json, field);
-    if (!SHA256.matcher(text).matches()) {
+    if (!Sha256.isDigest(text)) {
       throw new BadBackupException(
           "the backup is damaged: %s: %s \"%s\" is not a SHA-256 in lower-case hex"
               .formatted(BackupArchiveEntries.MANIFEST, field, text));

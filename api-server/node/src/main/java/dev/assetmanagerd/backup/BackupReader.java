@@ -203,16 +203,11 @@ public final class BackupReader {
   private void requireEnd(TarReader tar, GzipCompressorInputStream gzip, InputStream bytes)
       throws IOException {
     reading = "its end";
-    if (tar.next() != null) {
+    boolean hasMoreEntries = tar.next() != null;
+    byte[] padding = hasMoreEntries ? new byte[0] : gzip.readNBytes(PADDING_BYTES_MAX);
+    if (hasMoreEntries || !Arrays.equals(padding, new byte[padding.length])) {
       throw new BadBackupException(
           "the backup is damaged: it has data after " + BackupArchiveEntries.SUMS);
-    }
-    byte[] padding = gzip.readNBytes(PADDING_BYTES_MAX);
-    for (byte b : padding) {
-      if (b != 0) {
-        throw new BadBackupException(
-            "the backup is damaged: it has data after " + BackupArchiveEntries.SUMS);
-      }
     }
     if (padding.length == PADDING_BYTES_MAX || gzip.read() >= 0 || bytes.read() >= 0) {
       throw new BadBackupException("the backup is damaged: it has data after its end");

@@ -108,8 +108,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
                     .setBackupId(begun.getId())
                     .setFileName(options.fileName(begun.getId())))
             .build());
-    StagedBackup.Written written =
-        copy.write(new BufferedOutputStream(chunks(stream), CHUNK_BYTES));
+    BackupManifest.Part written = copy.write(new BufferedOutputStream(chunks(stream), CHUNK_BYTES));
     stream.send(
         StreamBackupResponse.newBuilder()
             .setTrailer(

@@ -17,11 +17,9 @@ import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.function.Function;
-import java.util.zip.Deflater;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorOutputStream;
-import org.apache.commons.compress.compressors.gzip.GzipParameters;
 
 /**
  * A copy of the registry with its manifest and list of blobs, ready to be written as a backup.
@@ -30,9 +28,6 @@ import org.apache.commons.compress.compressors.gzip.GzipParameters;
 final class StagedBackup {
   /** Where the copy comes from. */
   record Origin(String clusterId, String lineage, String programVersion) {}
-
-  /** Size and digest of the written backup. */
-  record Written(long sizeBytes, String sha256) {}
 
   /** Everything that is read from the copy at once. */
   private record Content(
@@ -105,13 +100,11 @@ final class StagedBackup {
     return manifest;
   }
 
-  /** Writes the backup. Flushes the stream and leaves it open. */
-  Written write(OutputStream target) throws IOException {
+  /** Writes the backup, and returns its size and digest. Flushes the stream and leaves it open. */
+  BackupManifest.Part write(OutputStream target) throws IOException {
     MessageDigest digest = StreamDigester.newSha256();
     CountingOutputStream counting =
         new CountingOutputStream(new DigestOutputStream(target, digest));
-    GzipParameters gzip = new GzipParameters();
-    gzip.setCompressionLevel(Deflater.DEFAULT_COMPRESSION);
     byte[] manifestBytes = manifest.toBytes();
     byte[] sums =
         BackupArchiveEntries.sums(
@@ -119,7 +112,7 @@ final class StagedBackup {
             .getBytes(StandardCharsets.UTF_8);
     try (TarArchiveOutputStream tar =
         new TarArchiveOutputStream(
-            new GzipCompressorOutputStream(new Unclosed(counting), gzip),
+            new GzipCompressorOutputStream(new Unclosed(counting)),
             StandardCharsets.UTF_8.name())) {
       tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
       put(tar, BackupArchiveEntries.MANIFEST, manifestBytes);
@@ -129,7 +122,7 @@ final class StagedBackup {
       tar.finish();
     }
     counting.flush();
-    return new Written(counting.getCount(), Hashing.finish(digest).hex());
+    return new BackupManifest.Part(counting.getCount(), Hashing.finish(digest).hex());
   }
 
   static String sha256(byte[] bytes) {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.asset;
 
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
@@ -94,10 +95,7 @@ public final class AgentCommands {
                     + TextTable.shown(String.join(", ", response.getUnreachableNodeIdsList())));
       }
       for (Agent agent : response.getAgentsList()) {
-        agent
-            .getWarningsList()
-            .forEach(
-                text -> err().println(TextTable.shown("warning: " + agent.getId() + ": " + text)));
+        warn(Lists.transform(agent.getWarningsList(), text -> agent.getId() + ": " + text));
       }
       warn(VmLocationText.atRisk(response, Clock.systemUTC().instant()));
       return print(response, table(response.getAgentsList()));

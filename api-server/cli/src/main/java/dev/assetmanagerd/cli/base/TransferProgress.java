@@ -176,7 +176,6 @@ public final class TransferProgress implements AutoCloseable {
     return totalBytes == 0 ? 1 : Math.min(1, (double) sentBytes / totalBytes);
   }
 
-  /** Ends the line of the bar, and adds what did not fit into it. */
   /** Makes one attempt to upload a set, and shows its progress. */
   public Asset follow(Function<TransferByteCounts, SetUpload> upload, Channel channel) {
     restart(0);
@@ -194,6 +193,7 @@ public final class TransferProgress implements AutoCloseable {
     }
   }
 
+  /** Ends the line of the bar, and adds what did not fit into it. */
   @Override
   public void close() {
     if (drawnChars > 0) {

@@ -114,9 +114,7 @@ final class RecoverCommand extends RemoteCommand {
     vms.forEach(vm -> table.add(vm.getName(), vm.getResult(), vm.getHead(), vm.getOwner()));
     var unused = print(all.clearVms().addAllVms(vms).build(), table);
     out().flush();
-    all.getWarningsList().stream()
-        .distinct()
-        .forEach(warning -> err().println("warning: " + TextTable.shown(warning)));
+    warn(all.getWarningsList().stream().distinct().toList());
     return sumUp(vms);
   }
 

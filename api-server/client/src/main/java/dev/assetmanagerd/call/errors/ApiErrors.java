@@ -101,10 +101,6 @@ public final class ApiErrors {
     return status(Code.RESOURCE_EXHAUSTED, message);
   }
 
-  static StatusRuntimeException unimplemented(String message) {
-    return status(Code.UNIMPLEMENTED, message);
-  }
-
   public static StatusRuntimeException unavailable(String message) {
     return status(Code.UNAVAILABLE, message);
   }
