@@ -53,13 +53,13 @@ public final class QuarantineName {
 
   /**
    * Returns the names that may be deleted: those whose blob has been restored, except the newest
-   * {@link BlobQuarantine#MAX_QUARANTINED}. All others may be the only copy of their bytes, damaged
-   * or not.
+   * {@link BlobStore#MAX_QUARANTINED}. All others may be the only copy of their bytes, damaged or
+   * not.
    *
    * @param names of everything that was quarantined
    */
   public static List<String> surplus(Collection<String> names, IsThere isThere) throws IOException {
-    if (names.size() <= BlobQuarantine.MAX_QUARANTINED) {
+    if (names.size() <= BlobStore.MAX_QUARANTINED) {
       return List.of();
     }
     List<String> restored = new ArrayList<>();
@@ -70,6 +70,6 @@ public final class QuarantineName {
       }
     }
     return List.copyOf(
-        restored.subList(0, Math.max(0, restored.size() - BlobQuarantine.MAX_QUARANTINED)));
+        restored.subList(0, Math.max(0, restored.size() - BlobStore.MAX_QUARANTINED)));
   }
 }

@@ -83,11 +83,34 @@ public final class SharedDirectoryBlobStore implements BlobStore {
    * Like {@link #open(Path, String)}, but for one cluster only: marks the directory as this
    * cluster's. A directory that is marked as another cluster's is refused and not changed.
    *
-   * @param clusterId one line of printable text
+   * @param clusterId one line of printable text; empty if stores are not marked
    */
-  public static SharedDirectoryBlobStore open(Path root, String nodeId, String clusterId)
+  public static SharedDirectoryBlobStore open(Path root, String nodeId, Optional<String> clusterId)
       throws BlobStoreUnavailableException {
-    return open(root, nodeId, Optional.of(clusterId));
+    Path absolute = root.toAbsolutePath().normalize();
+    try {
+      Files.createDirectories(absolute);
+      Path realRoot = absolute.toRealPath();
+      StagingArea staging = new StagingArea(realRoot, nodeId);
+      Optional<StoreMarker> marker = clusterId.map(id -> new StoreMarker(realRoot, id));
+      if (marker.isPresent()) {
+        marker.get().check();
+      }
+      Files.createDirectories(staging.directory());
+      staging.deleteOwn();
+      staging.deleteOwnProbes();
+      staging.probe();
+      if (marker.isPresent()) {
+        marker.get().claim(staging);
+      }
+      return new SharedDirectoryBlobStore(absolute, realRoot, staging);
+    } catch (FileAlreadyExistsException e) {
+      throw new BlobStoreUnavailableException(absolute, e.getMessage() + " is not a directory", e);
+    } catch (BlobStoreUnavailableException e) {
+      throw e;
+    } catch (IOException e) {
+      throw new BlobStoreUnavailableException(absolute, e.toString(), e);
+    }
   }
 
   /**
@@ -117,34 +140,6 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       staging = StagingArea.at(realRoot, nodeId);
     }
     return new SharedDirectoryBlobStore(absolute, realRoot, staging);
-  }
-
-  private static SharedDirectoryBlobStore open(Path root, String nodeId, Optional<String> clusterId)
-      throws BlobStoreUnavailableException {
-    Path absolute = root.toAbsolutePath().normalize();
-    try {
-      Files.createDirectories(absolute);
-      Path realRoot = absolute.toRealPath();
-      StagingArea staging = new StagingArea(realRoot, nodeId);
-      Optional<StoreMarker> marker = clusterId.map(id -> new StoreMarker(realRoot, id));
-      if (marker.isPresent()) {
-        marker.get().check();
-      }
-      Files.createDirectories(staging.directory());
-      staging.deleteOwn();
-      staging.deleteOwnProbes();
-      staging.probe();
-      if (marker.isPresent()) {
-        marker.get().claim(staging);
-      }
-      return new SharedDirectoryBlobStore(absolute, realRoot, staging);
-    } catch (FileAlreadyExistsException e) {
-      throw new BlobStoreUnavailableException(absolute, e.getMessage() + " is not a directory", e);
-    } catch (BlobStoreUnavailableException e) {
-      throw e;
-    } catch (IOException e) {
-      throw new BlobStoreUnavailableException(absolute, e.toString(), e);
-    }
   }
 
   /** Returns the store for the parts of unfinished uploads, which uses the same directory. */

@@ -39,15 +39,11 @@ public final class UploadSpool implements ByteSink, AutoCloseable {
   }
 
   private UploadSpool(
-      IoRunner steps,
-      Path directory,
-      String nodeId,
-      long limitBytes,
-      Executor executor,
-      Hashes hashes,
-      Optional<BlobWriter.Preview> preview)
+      BlobWriter store, String nodeId, long limitBytes, Executor executor, Hashes hashes)
       throws IOException {
-    this.preview = preview;
+    IoRunner steps = store.steps();
+    Path directory = store.stagingDirectory();
+    this.preview = hashes == Hashes.NONE ? Optional.empty() : store.preview();
     this.hashes = hashes;
     this.limitBytes = limitBytes;
     this.index = new StagedBlockIndex(steps, directory.resolve(StagedFileName.next(nodeId)));
@@ -71,14 +67,7 @@ public final class UploadSpool implements ByteSink, AutoCloseable {
    */
   public static UploadSpool open(
       BlobWriter store, String nodeId, long limitBytes, Executor executor) throws IOException {
-    return new UploadSpool(
-        store.steps(),
-        store.stagingDirectory(),
-        nodeId,
-        limitBytes,
-        executor,
-        Hashes.DIGESTS_AND_INDEX,
-        store.preview());
+    return new UploadSpool(store, nodeId, limitBytes, executor, Hashes.DIGESTS_AND_INDEX);
   }
 
   /**
@@ -87,40 +76,13 @@ public final class UploadSpool implements ByteSink, AutoCloseable {
    */
   public static UploadSpool openPack(
       BlobWriter store, String nodeId, long limitBytes, Executor executor) throws IOException {
-    return new UploadSpool(
-        store.steps(),
-        store.stagingDirectory(),
-        nodeId,
-        limitBytes,
-        executor,
-        Hashes.DIGESTS,
-        store.preview());
-  }
-
-  /** Opens a spool in an existing directory on a local disk. */
-  public static UploadSpool open(Path directory, String nodeId, long limitBytes, Executor executor)
-      throws IOException {
-    return new UploadSpool(
-        IoRunner.DIRECT,
-        directory,
-        nodeId,
-        limitBytes,
-        executor,
-        Hashes.DIGESTS_AND_INDEX,
-        Optional.empty());
+    return new UploadSpool(store, nodeId, limitBytes, executor, Hashes.DIGESTS);
   }
 
   /** Opens a spool that hashes nothing. End it with {@link #finishFile}. */
   public static UploadSpool openPart(
       BlobWriter store, String nodeId, long limitBytes, Executor executor) throws IOException {
-    return new UploadSpool(
-        store.steps(),
-        store.stagingDirectory(),
-        nodeId,
-        limitBytes,
-        executor,
-        Hashes.NONE,
-        Optional.empty());
+    return new UploadSpool(store, nodeId, limitBytes, executor, Hashes.NONE);
   }
 
   /** Announces the content before its first byte. The caller must still compare the digest. */

@@ -175,7 +175,8 @@ public abstract class BlobPartsContract {
   @SuppressWarnings("resource") // the file is consumed by the put
   private Path staged(byte[] content) throws IOException {
     UploadSpool spool =
-        UploadSpool.open(store.stagingDirectory(), "n1", content.length, Runnable::run);
+        UploadSpool.open(
+            new StagingOnly(store.stagingDirectory()), "n1", content.length, Runnable::run);
     spool.write(ByteBuffer.wrap(content));
     return spool.finish().path();
   }

@@ -192,7 +192,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   void stagedFileIsNotABlob() throws IOException {
     byte[] content = content(1000, 2);
     try (UploadSpool spool =
-        UploadSpool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
+        UploadSpool.open(new StagingOnly(store.stagingDirectory()), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
 
@@ -204,7 +204,7 @@ public abstract class BlobStoreContract extends BlobReaderContract {
   @Test
   void abortedUploadLeavesNothing() throws IOException {
     try (UploadSpool spool =
-        UploadSpool.open(store.stagingDirectory(), "n1", 1000, Runnable::run)) {
+        UploadSpool.open(new StagingOnly(store.stagingDirectory()), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content(900, 3)));
     }
 

@@ -53,7 +53,8 @@ class PowerLossTest {
     try (ScratchFileSystem disk = ScratchFileSystem.xfs(temp)) {
       SharedDirectoryBlobStore store = openStore(disk);
       UploadSpool spool =
-          UploadSpool.open(store.stagingDirectory(), "n1", 10_000_000, Runnable::run);
+          UploadSpool.open(
+              new StagingOnly(store.stagingDirectory()), "n1", 10_000_000, Runnable::run);
       spool.write(ByteBuffer.wrap(BlobStoreContract.content(5_000_000, 3)));
       spool.finish();
 
@@ -74,7 +75,8 @@ class PowerLossTest {
 
   private static void put(BlobStore store, byte[] content) throws Exception {
     try (UploadSpool spool =
-        UploadSpool.open(store.stagingDirectory(), "n1", content.length, Runnable::run)) {
+        UploadSpool.open(
+            new StagingOnly(store.stagingDirectory()), "n1", content.length, Runnable::run)) {
       spool.write(ByteBuffer.wrap(content));
       SpooledFile file = spool.finish();
       store.put(file.path(), file.digest().location(), file.digest(), file.sizeBytes());

@@ -236,7 +236,11 @@ class SharedDirectoryBlobStoreTest extends BlobStoreContract {
       byte[] content = Files.readAllBytes(Path.of(args[2]));
       for (int i = 0; i < 20; i++) {
         try (UploadSpool spool =
-            UploadSpool.open(store.stagingDirectory(), args[1], content.length, Runnable::run)) {
+            UploadSpool.open(
+                new StagingOnly(store.stagingDirectory()),
+                args[1],
+                content.length,
+                Runnable::run)) {
           spool.write(ByteBuffer.wrap(content));
           SpooledFile file = spool.finish();
           if (i % 5 == 4) {

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -152,7 +153,7 @@ class StoreMarkerTest {
                 together.countDown();
                 assertThat(together.await(30, TimeUnit.SECONDS)).isTrue();
                 try {
-                  SharedDirectoryBlobStore.open(directory, "n1-" + cluster, cluster);
+                  SharedDirectoryBlobStore.open(directory, "n1-" + cluster, Optional.of(cluster));
                   return "opened by " + cluster;
                 } catch (BlobStoreUnavailableException e) {
                   return "refused";
@@ -199,6 +200,6 @@ class StoreMarkerTest {
   }
 
   private SharedDirectoryBlobStore open(String nodeId, String clusterId) throws IOException {
-    return SharedDirectoryBlobStore.open(root(), nodeId, clusterId);
+    return SharedDirectoryBlobStore.open(root(), nodeId, Optional.of(clusterId));
   }
 }

@@ -55,8 +55,8 @@ class UploadSpoolTest {
     for (boolean background : new boolean[] {true, false}) {
       try (UploadSpool spool =
           background
-              ? UploadSpool.open(temp, "n1", size, threads)
-              : UploadSpool.open(temp, "n1", size, Runnable::run)) {
+              ? UploadSpool.open(new StagingOnly(temp), "n1", size, threads)
+              : UploadSpool.open(new StagingOnly(temp), "n1", size, Runnable::run)) {
         for (int at = 0; at < size; at += 65_536) {
           spool.write(ByteBuffer.wrap(content, at, Math.min(65_536, size - at)));
         }
@@ -76,7 +76,8 @@ class UploadSpoolTest {
   void allKindsOfBuffersAreAccepted() throws IOException {
     byte[] content = BlobStoreContract.content(3_000_000, 1);
     Random random = new Random(2);
-    try (UploadSpool spool = UploadSpool.open(temp, "n1", content.length, threads)) {
+    try (UploadSpool spool =
+        UploadSpool.open(new StagingOnly(temp), "n1", content.length, threads)) {
       int at = 0;
       while (at < content.length) {
         int length = Math.min(1 + random.nextInt(100_000), content.length - at);
@@ -101,7 +102,8 @@ class UploadSpoolTest {
   void buffersCanBeReused() throws IOException {
     byte[] content = BlobStoreContract.content(2_000_000, 3);
     byte[] reused = new byte[1000];
-    try (UploadSpool spool = UploadSpool.open(temp, "n1", content.length, threads)) {
+    try (UploadSpool spool =
+        UploadSpool.open(new StagingOnly(temp), "n1", content.length, threads)) {
       for (int at = 0; at < content.length; at += reused.length) {
         System.arraycopy(content, at, reused, 0, reused.length);
         spool.write(ByteBuffer.wrap(reused));
@@ -112,7 +114,7 @@ class UploadSpoolTest {
 
   @Test
   void limitIsExact() throws IOException {
-    try (UploadSpool spool = UploadSpool.open(temp, "n1", 1000, Runnable::run)) {
+    try (UploadSpool spool = UploadSpool.open(new StagingOnly(temp), "n1", 1000, Runnable::run)) {
       spool.write(ByteBuffer.allocate(600));
       spool.writeZeros(400);
 
@@ -128,16 +130,16 @@ class UploadSpoolTest {
 
   @Test
   void closingDeletesTheFile() throws IOException {
-    UploadSpool.open(temp, "n1", 10, Runnable::run).close();
+    UploadSpool.open(new StagingOnly(temp), "n1", 10, Runnable::run).close();
     assertThat(temp).isEmptyDirectory();
 
-    UploadSpool written = UploadSpool.open(temp, "n1", BUFFERED * 4L, threads);
+    UploadSpool written = UploadSpool.open(new StagingOnly(temp), "n1", BUFFERED * 4L, threads);
     written.write(ByteBuffer.allocate(BUFFERED * 2));
     written.close();
     written.close();
     assertThat(temp).isEmptyDirectory();
 
-    UploadSpool finished = UploadSpool.open(temp, "n1", 10, Runnable::run);
+    UploadSpool finished = UploadSpool.open(new StagingOnly(temp), "n1", 10, Runnable::run);
     finished.write(ByteBuffer.allocate(10));
     Path file = finished.finish().path();
     assertThat(file).exists();
@@ -147,7 +149,7 @@ class UploadSpoolTest {
 
   @Test
   void finishedSpoolAcceptsNothing() throws IOException {
-    UploadSpool spool = UploadSpool.open(temp, "n1", 10, Runnable::run);
+    UploadSpool spool = UploadSpool.open(new StagingOnly(temp), "n1", 10, Runnable::run);
     spool.finish();
     assertThatIllegalStateException().isThrownBy(() -> spool.write(ByteBuffer.allocate(1)));
     assertThatIllegalStateException().isThrownBy(spool::finish);
@@ -159,7 +161,8 @@ class UploadSpoolTest {
   void callerWaitsForSlowDisk() throws Exception {
     Queue<Runnable> held = new ConcurrentLinkedQueue<>();
     AtomicLong taken = new AtomicLong();
-    try (UploadSpool spool = UploadSpool.open(temp, "n1", BUFFERED * 2L, held::add)) {
+    try (UploadSpool spool =
+        UploadSpool.open(new StagingOnly(temp), "n1", BUFFERED * 2L, held::add)) {
       Future<SpooledFile> upload =
           threads.submit(
               () -> {
@@ -209,7 +212,7 @@ class UploadSpoolTest {
   void uploadFailsWithoutAThreadToWrite() throws IOException {
     try (UploadSpool spool =
         UploadSpool.open(
-            temp,
+            new StagingOnly(temp),
             "n1",
             BUFFERED,
             task -> {
@@ -227,7 +230,7 @@ class UploadSpoolTest {
     Path missing = temp.resolve("missing");
 
     assertThatExceptionOfType(NoSuchFileException.class)
-        .isThrownBy(() -> UploadSpool.open(missing, "n1", 1, Runnable::run))
+        .isThrownBy(() -> UploadSpool.open(new StagingOnly(missing), "n1", 1, Runnable::run))
         .withMessageContaining(missing.toString());
   }
 

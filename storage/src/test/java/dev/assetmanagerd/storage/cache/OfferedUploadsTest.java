@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
+import dev.assetmanagerd.storage.blob.StagingOnly;
 import dev.assetmanagerd.storage.blob.UploadSpool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -47,7 +48,8 @@ class OfferedUploadsTest {
   private Sha256 offer(BlobCache cache, int seed) throws IOException {
     byte[] bytes = new byte[SIZE];
     new Random(seed).nextBytes(bytes);
-    try (UploadSpool spool = UploadSpool.open(directory, "n1", SIZE, Runnable::run)) {
+    try (UploadSpool spool =
+        UploadSpool.open(new StagingOnly(directory), "n1", SIZE, Runnable::run)) {
       spool.write(ByteBuffer.wrap(bytes));
       SpooledFile file = spool.finish();
       cache.offer(file);

@@ -60,7 +60,8 @@ final class NfsDirectory implements AutoCloseable {
       throws IOException {
     SharedDirectoryBlobStore store =
         steps.run(
-            "open it", () -> SharedDirectoryBlobStore.open(rootIn(mount), nodeId, "nfs-tests"));
+            "open it",
+            () -> SharedDirectoryBlobStore.open(rootIn(mount), nodeId, Optional.of("nfs-tests")));
     return new TimeLimitedBlobStore(store, store.parts(), steps);
   }
 

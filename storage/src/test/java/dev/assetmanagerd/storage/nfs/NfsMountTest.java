@@ -76,11 +76,11 @@ class NfsMountTest {
   @Test
   void storeOfAnotherClusterIsRefused() throws IOException {
     Path root = directory.rootIn(NfsDirectory.mount());
-    SharedDirectoryBlobStore.open(root, "n1", "prod");
-    SharedDirectoryBlobStore.open(root, "n2", "prod");
+    SharedDirectoryBlobStore.open(root, "n1", Optional.of("prod"));
+    SharedDirectoryBlobStore.open(root, "n2", Optional.of("prod"));
 
     assertThatExceptionOfType(BlobStoreUnavailableException.class)
-        .isThrownBy(() -> SharedDirectoryBlobStore.open(root, "n1", "test"))
+        .isThrownBy(() -> SharedDirectoryBlobStore.open(root, "n1", Optional.of("test")))
         .withMessageContaining("\"prod\"");
   }
 

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.garbage.scrub;
 
-import dev.assetmanagerd.storage.blob.BlobQuarantine;
+import dev.assetmanagerd.storage.blob.BlobStore;
 
 /**
  * Ends a round that finds implausibly many damaged blobs. Then this node probably reads wrong
@@ -17,7 +17,7 @@ final class ScrubCircuitBreaker {
    * The store keeps this many damaged copies after their blobs are restored, so none is lost if
    * this node is at fault.
    */
-  static final int MAX_IN_ALL = BlobQuarantine.MAX_QUARANTINED;
+  static final int MAX_IN_ALL = BlobStore.MAX_QUARANTINED;
 
   private int withoutCopy;
   private int inAll;

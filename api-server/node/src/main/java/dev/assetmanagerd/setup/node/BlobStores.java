@@ -44,7 +44,7 @@ public final class BlobStores {
    */
   public static OpenedStore open(NodeConfig config) throws StartException {
     return switch (config.get(StorageOptions.STORAGE_BACKEND)) {
-      case LOCAL, NFS -> openDirectory(config, BlobStores::openForNode);
+      case LOCAL, NFS -> openDirectory(config, SharedDirectoryBlobStore::open);
       case S3 -> openBucket(config);
     };
   }
@@ -54,25 +54,15 @@ public final class BlobStores {
    */
   public static OpenedStore openForReading(NodeConfig config) throws StartException {
     return switch (config.get(StorageOptions.STORAGE_BACKEND)) {
-      case LOCAL, NFS ->
-          openDirectory(
-              config,
-              node ->
-                  SharedDirectoryBlobStore.openForReading(root(node), node.nodeId(), owner(node)));
+      case LOCAL, NFS -> openDirectory(config, SharedDirectoryBlobStore::openForReading);
       case S3 -> opened(S3BlobStore.openForReading(bucketOptions(config)));
     };
   }
 
   /** How a directory of blobs is opened. */
   private interface Opening {
-    SharedDirectoryBlobStore open(NodeConfig config) throws IOException;
-  }
-
-  private static SharedDirectoryBlobStore openForNode(NodeConfig config) throws IOException {
-    Optional<String> owner = owner(config);
-    return owner.isPresent()
-        ? SharedDirectoryBlobStore.open(root(config), config.nodeId(), owner.get())
-        : SharedDirectoryBlobStore.open(root(config), config.nodeId());
+    SharedDirectoryBlobStore open(Path root, String nodeId, Optional<String> owner)
+        throws IOException;
   }
 
   /** The cluster to which the directory must belong. Only shared directories are marked. */
@@ -96,7 +86,8 @@ public final class BlobStores {
       if (config.get(StorageOptions.STORAGE_BACKEND) == StorageKind.NFS) {
         checkMount(config, root, steps);
       }
-      SharedDirectoryBlobStore store = steps.run("open it", () -> opening.open(config));
+      SharedDirectoryBlobStore store =
+          steps.run("open it", () -> opening.open(root, config.nodeId(), owner(config)));
       TimeLimitedBlobStore bounded = new TimeLimitedBlobStore(store, store.parts(), steps);
       return new OpenedStore(
           bounded, bounded.parts(), Optional.empty(), Optional.of(steps), () -> 0, steps::close);
