@@ -8,11 +8,8 @@ import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.registry.audit.AuditTrail;
-import dev.assetmanagerd.registry.command.HandlerContext;
-import dev.assetmanagerd.registry.command.RegistryFeature;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
 import dev.assetmanagerd.registry.model.ClusterClockState;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.model.Rejections;
@@ -22,13 +19,11 @@ import dev.assetmanagerd.registry.table.apply.ApplyProgress;
 import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import dev.assetmanagerd.registry.table.apply.IdempotentOutcomes;
 import dev.assetmanagerd.registry.table.apply.RefusedKeys;
-import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
 import dev.assetmanagerd.registry.table.vm.VmVersionVectorRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LogEntryApplier {
 
-  private final Map<Integer, RegistryFeature.Bound> handlers = new HashMap<>();
+  private final Transaction.Writer writer;
   private final Sql sql;
   private final IdempotentOutcomes replies;
   private final AuditTrail audit;
@@ -63,8 +58,7 @@ final class LogEntryApplier {
     this.audit = new AuditTrail(sql);
     this.hosts = new LeaseHostRows(sql);
     this.migrations = new Migrations(sql);
-    HandlerContext context = new HandlerContext(sql, counters, changes, audit, this::raise);
-    RegistryFeatures.ALL.forEach(feature -> handlers.putAll(feature.bind(context)));
+    this.writer = new Transaction.Writer(sql, counters, changes, audit, this::raise);
     reload();
   }
 
@@ -138,15 +132,8 @@ final class LogEntryApplier {
     beginEpoch(entry);
     for (Command command : entry.getCommandsList()) {
       // Created for each command, because the previous one may have raised the format level.
-      EntryContext time =
-          new EntryContext(
-              wallSeconds,
-              clockMillis,
-              entry.getTerm(),
-              formatLevel,
-              command.getOrigin().getCaller(),
-              command.getOrigin().getConfined() ? command.getOrigin().getHost() : "");
-      Outcome outcome = apply(command, time);
+      Transaction tx = new Transaction(writer, formatLevel, clockMillis, wallSeconds, command);
+      Outcome outcome = apply(command, entry.getTerm(), tx);
       if (audit.wants(command, outcome)) {
         audit.add(requireNonNull(RegistryFeatures.typeOf(command)).eventOf(command, outcome));
       }
@@ -171,56 +158,55 @@ final class LogEntryApplier {
     return audit.unsavedTail();
   }
 
-  private Outcome apply(Command command, EntryContext time) {
+  private Outcome apply(Command command, long term, Transaction tx) {
     if (!command.hasIdempotency()) {
-      return decide(command, time);
+      return decide(command, term, tx);
     }
-    Outcome instead = replies.replayOrReject(command.getIdempotency(), time.clockMillis());
+    Outcome instead = replies.replayOrReject(command.getIdempotency(), tx.clockMillis());
     if (instead != null) {
       return instead;
     }
-    if (isRefused(command.getIdempotency(), time)) {
+    if (isRefused(command.getIdempotency(), tx)) {
       return Rejections.rejected(Rejection.Rule.RULE_STAMP_OUTDATED, "", RefusedKeys.OUTDATED);
     }
-    Outcome outcome = decide(command, time);
-    replies.record(command.getIdempotency(), outcome, time);
+    Outcome outcome = decide(command, term, tx);
+    replies.record(command.getIdempotency(), outcome, tx);
     return outcome;
   }
 
-  private boolean isRefused(IdempotencyKey key, EntryContext time) {
+  private boolean isRefused(IdempotencyKey key, Transaction tx) {
     return key.hasStamp()
-        && time.has(FormatFeature.FINAL_REFUSALS)
+        && tx.has(FormatFeature.FINAL_REFUSALS)
         && key.getStamp() < new RefusedKeys(sql).nextStamp(key.getKey());
   }
 
-  private Outcome decide(Command command, EntryContext time) {
-    if (command.getOnlyInTerm() != 0 && command.getOnlyInTerm() != time.term()) {
+  private Outcome decide(Command command, long term, Transaction tx) {
+    if (command.getOnlyInTerm() != 0 && command.getOnlyInTerm() != term) {
       return Rejections.rejected(
           Rejection.Rule.RULE_TERM_ENDED,
           "only_in_term",
-          "the term %d is over, this is term %d".formatted(command.getOnlyInTerm(), time.term()));
+          "the term %d is over, this is term %d".formatted(command.getOnlyInTerm(), term));
     }
-    Optional<Outcome> tooHigh = FormatLevels.tooHigh(command, time.formatLevel());
+    Optional<Outcome> tooHigh = FormatLevels.tooHigh(command, tx.formatLevel());
     if (tooHigh.isPresent()) {
       return tooHigh.get();
     }
     Optional<Outcome> foreign =
-        hosts.refusal(command, time).or(() -> new StoreRows(sql, time).refusal(command));
+        hosts.refusal(command, tx.confinedTo()).or(() -> tx.store().refusal(command));
     if (foreign.isPresent()) {
       return foreign.get();
     }
-    Outcome outcome =
-        requireNonNull(handlers.get(command.getKindCase().getNumber())).apply(command, time);
+    Outcome outcome = RegistryFeatures.apply(command, tx);
     hosts.record(command, outcome);
     return outcome;
   }
 
-  private void raise(EntryContext time, int level) {
-    migrations.raise(formatLevel, level, time.clockMillis());
+  private void raise(Transaction tx, int level) {
+    migrations.raise(formatLevel, level, tx.clockMillis());
     formatLevel = level;
-    changes.reload(level, time.clockMillis());
+    changes.reload(level, tx.clockMillis());
     // Reload only when auditing is first enabled. A later reload would lose unsaved events.
-    if (!time.has(FormatFeature.AUDIT) && FormatFeature.AUDIT.isIn(level)) {
+    if (!tx.has(FormatFeature.AUDIT) && FormatFeature.AUDIT.isIn(level)) {
       audit.reload(level);
     }
   }

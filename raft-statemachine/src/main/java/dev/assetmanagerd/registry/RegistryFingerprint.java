@@ -54,7 +54,7 @@ public record RegistryFingerprint(String images, String usage) {
    * FormatFeature#VMS}.
    */
   public static RegistryFingerprint of(RegistryView view) {
-    Sql sql = view.context().sql();
+    Sql sql = view.context().sql;
     return new RegistryFingerprint(
         StateHash.ofRows(sql, IMAGES).substring(0, DIGITS),
         StateHash.ofRows(sql, USAGE).substring(0, DIGITS));

@@ -23,13 +23,11 @@ import dev.assetmanagerd.registry.command.SignatureHandler;
 import dev.assetmanagerd.registry.model.AssetPage;
 import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.ImportPreview;
 import dev.assetmanagerd.registry.model.LogPosition;
 import dev.assetmanagerd.registry.model.RegistryCounts;
-import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.Visibility;
 import dev.assetmanagerd.registry.table.AssetLastUse;
@@ -49,17 +47,16 @@ import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.DigestRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
-import dev.assetmanagerd.registry.table.blob.UploadQueries;
 import dev.assetmanagerd.registry.table.blob.UploadRows;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
 import dev.assetmanagerd.registry.table.lease.LeaseQueries;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.quota.QuotaRows;
 import dev.assetmanagerd.registry.table.search.AssetListing;
 import dev.assetmanagerd.registry.table.search.ConsoleQueries;
 import dev.assetmanagerd.registry.table.vm.HostVmPermissions;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.transaction.Tables;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -140,8 +137,8 @@ public final class RegistryView {
    * Returns the context that query classes need. It, and the query objects returned by the methods
    * below, are valid only as long as this view.
    */
-  public ReadContext context() {
-    return new ReadContext(open(), formatLevel(), progress.clusterTimeMillis());
+  public Tables context() {
+    return new Tables(open(), formatLevel(), progress.clusterTimeMillis());
   }
 
   /**
@@ -204,19 +201,19 @@ public final class RegistryView {
   }
 
   public DigestRows digests() {
-    return new DigestRows(open(), formatLevel());
+    return context().digests();
   }
 
   public SetRows sets() {
-    return new SetRows(open(), formatLevel());
+    return context().sets();
   }
 
   public SaveRows snapshots() {
-    return new SaveRows(context().sql(), formatLevel(), clusterTimeMillis());
+    return context().saves();
   }
 
   public RecoveryRecordRows recoveryRecords() {
-    return snapshots().vms().recoveryRecords();
+    return context().recoveryRecords();
   }
 
   public ErasedVms erasedVms() {
@@ -224,7 +221,7 @@ public final class RegistryView {
   }
 
   public ErasureRows erasures() {
-    return new ErasureRows(open(), formatLevel(), clusterTimeMillis());
+    return context().erasures();
   }
 
   /**
@@ -233,17 +230,16 @@ public final class RegistryView {
    * leader has deleted those saves yet.
    */
   public Optional<Outcome> quotaRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
-    EntryContext now = new EntryContext(0, clusterTimeMillis(), 0, formatLevel(), "", "");
-    return Optional.ofNullable(
-        new QuotaAccounting(context().sql()).lastingRefusal(owners, set, now));
+
+    return Optional.ofNullable(context().quotas().lastingRefusal(owners, set));
   }
 
   public StoreRows store() {
-    return new StoreRows(open(), formatLevel(), clusterTimeMillis());
+    return context().store();
   }
 
-  public UploadQueries uploads() {
-    return new UploadQueries(context());
+  public UploadRows uploads() {
+    return context().uploads();
   }
 
   public BuildRows builds() {
@@ -256,17 +252,17 @@ public final class RegistryView {
   }
 
   public ChannelRows channels() {
-    return new ChannelRows(open(), formatLevel());
+    return context().channels();
   }
 
   /** The assets that can be undeleted. */
   public DeletedAssetRows deleted() {
-    return new DeletedAssetRows(open(), formatLevel(), progress.clusterTimeMillis());
+    return context().deleted();
   }
 
   /** How often the labels of an asset have changed. */
   public long labelRevision(String assetId) {
-    return LabelRows.revision(open(), assetId, formatLevel());
+    return LabelRows.revision(context(), assetId);
   }
 
   /** The signatures of an asset, in the order in which they were added. */
@@ -447,7 +443,7 @@ public final class RegistryView {
   public boolean hasDeadlines() {
     return snapshots().hasDeadlines()
         || open().first(DEADLINE, row -> true).isPresent()
-        || new UploadRows(sql).any()
+        || uploads().any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()
         || (has(FormatFeature.QUOTAS) && new QuotaRows(sql).anyReserved())
@@ -480,7 +476,7 @@ public final class RegistryView {
    * level 3 or above.
    */
   public ImportPreview previewImport(ImportAssets command) {
-    return new ImportPreviews(open()).of(command, progress.clusterTimeMillis(), formatLevel());
+    return new ImportPreviews(context()).of(command);
   }
 
   /**
@@ -490,7 +486,7 @@ public final class RegistryView {
    * @param planned ids of assets that are treated as AVAILABLE although they do not exist yet
    */
   public ImportPreview previewImport(ImportLeases command, Predicate<String> planned) {
-    return new ImportPreviews(open()).of(command, progress.clusterTimeMillis(), planned);
+    return new ImportPreviews(context()).of(command, planned);
   }
 
   /** All backups, the earliest first. Their number is limited. */

@@ -603,7 +603,7 @@ class LegacyErasureRulesTest {
   private boolean isCondemned(Asset file) {
     return restored.database.read(
         view ->
-            new BlobRows(view.context().sql())
-                .tombstone(file.getBackendValue(), file.getLocation(), 0));
+            new BlobRows(view.context().sql, view.formatLevel(), 0)
+                .tombstone(file.getBackendValue(), file.getLocation()));
   }
 }

@@ -125,7 +125,8 @@ final class SampleCommands {
         registry -> {
           String location = registry.location("retired.file1");
           registry.accept(Commands.mark("retired"));
-          new BlobRows(registry.sql).condemn(BlobTestCommands.LOCAL.getNumber(), location);
+          new BlobRows(registry.sql, FormatLevels.HIGHEST, 0)
+              .condemn(BlobTestCommands.LOCAL.getNumber(), location);
           return BlobTestCommands.forget(location);
         });
     add("of a save's file", BlobTestCommands.missing("running-last.1.file1"));

@@ -24,6 +24,7 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.sql.Visibility;
 import dev.assetmanagerd.registry.table.search.AssetSearch;
 import dev.assetmanagerd.registry.table.vm.HostVmPermissions;
+import dev.assetmanagerd.registry.transaction.Tables;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.vm.v1.ListVmsRequest;
 import java.lang.reflect.Method;
@@ -74,7 +75,7 @@ final class SampleReads {
 
   static List<Read> all(GrownRegistry registry) {
     SampleReads all = new SampleReads(registry);
-    ReadContext context = all.view.context();
+    Tables context = all.view.context();
     all.visit(all.view);
     // The node creates these itself.
     all.visit(new HostVmPermissions(context, "host-of-running-last"));
@@ -126,10 +127,12 @@ final class SampleReads {
   }
 
   private static boolean isQueryObject(Class<?> type) {
-    return type != ReadContext.class
+    return !ReadContext.class.isAssignableFrom(type)
         && Stream.of(type.getDeclaredFields())
             .anyMatch(
-                field -> field.getType() == Sql.class || field.getType() == ReadContext.class);
+                field ->
+                    field.getType() == Sql.class
+                        || ReadContext.class.isAssignableFrom(field.getType()));
   }
 
   @CanIgnoreReturnValue

@@ -235,7 +235,7 @@ final class GarbageCollection {
   }
 
   private Set<String> keptKernels() {
-    return registry.readLocal(view -> ProtectedKernels.ids(view.context().sql()));
+    return registry.readLocal(view -> ProtectedKernels.ids(view.context().sql));
   }
 
   private int expireLeases(long term, @Nullable Deadline deadline) {

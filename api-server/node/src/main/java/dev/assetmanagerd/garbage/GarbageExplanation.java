@@ -133,7 +133,7 @@ final class GarbageExplanation {
                   .formatted(DurationFormatter.text(idle), DurationFormatter.text(idleSeconds))));
     }
     if (asset.getType() == AssetType.ASSET_TYPE_KERNEL
-        && ProtectedKernels.ids(view.context().sql()).contains(id)) {
+        && ProtectedKernels.ids(view.context().sql).contains(id)) {
       response.addReasons(
           reason(
               Kind.KIND_KEPT_KERNEL,

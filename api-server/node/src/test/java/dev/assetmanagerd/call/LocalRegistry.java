@@ -217,7 +217,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
     return database.read(
         view -> {
           T result = query.apply(view);
-          rowCounts.accept(view.context().sql().takeLongestList());
+          rowCounts.accept(view.context().sql.takeLongestList());
           return result;
         });
   }

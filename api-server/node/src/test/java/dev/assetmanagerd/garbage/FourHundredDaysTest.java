@@ -230,7 +230,7 @@ class FourHundredDaysTest {
     service.module.runLeaderJobs();
     return service.registry.query(
         view -> {
-          Sql sql = view.context().sql();
+          Sql sql = view.context().sql;
           Map<String, Long> sizes = new TreeMap<>();
           for (String table :
               sql.list(

@@ -4,8 +4,8 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.model.AssetSizeLimit;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import org.jspecify.annotations.Nullable;
 
 /** Checks, compares and completes the fields of an asset that is being registered. */
@@ -69,14 +69,14 @@ final class AssetFields {
   }
 
   /** The asset with its initial status and times. */
-  static Asset stamped(Asset wanted, EntryContext time) {
+  static Asset stamped(Asset wanted, Transaction tx) {
     Asset.Builder asset = wanted.toBuilder();
     asset.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).setReferenceCount(0);
     if (asset.getCreatedAt() == 0) {
-      asset.setCreatedAt(time.wallSeconds());
+      asset.setCreatedAt(tx.wallSeconds());
     }
     if (asset.getLastAccessedAt() == 0) {
-      asset.setLastAccessedAt(time.wallSeconds());
+      asset.setLastAccessedAt(tx.wallSeconds());
     }
     return asset.build();
   }

@@ -19,31 +19,23 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetLastUse;
-import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.registry.table.blob.BlobRows.Reservation;
-import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.DigestRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.search.SearchIndex;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Registers assets, and records when they are used. */
-final class AssetHandler {
+record AssetHandler(Transaction tx) {
   private static final String INSERT =
       """
       INSERT INTO assets (id, name, type, status, backend, location, size_bytes, checksum,
@@ -101,108 +93,86 @@ final class AssetHandler {
                   AssetHandler::touch)),
           TABLES);
 
-  private final Sql sql;
-  private final BlobRows blobs;
-  private final BlobsKeptForBackups kept;
-  private final SignatureHandler signatures;
-  private final BuildHandler builds;
-  private final ChannelHandler channels;
-  private final UploadHandler uploads;
-  private final QuotaAccounting quotas;
-  private final RegistryCounters counters;
-
-  AssetHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.blobs = new BlobRows(sql);
-    this.kept = new BlobsKeptForBackups(sql);
-    this.signatures = new SignatureHandler(context);
-    this.builds = new BuildHandler(context);
-    this.channels = new ChannelHandler(context);
-    this.uploads = new UploadHandler(context);
-    this.quotas = new QuotaAccounting(sql);
-    this.counters = context.counters();
-  }
-
-  Outcome register(RegisterAsset command, EntryContext time) {
-    return admit(command, true, time);
+  Outcome register(RegisterAsset command) {
+    return admit(command, true);
   }
 
   /** Registers a set without its files. The caller has checked quotas for the set as a whole. */
-  Outcome registerSet(RegisterAsset command, EntryContext time) {
-    return admit(command, false, time);
+  Outcome registerSet(RegisterAsset command) {
+    return admit(command, false);
   }
 
   /** Adds the new files of a set, which the caller has checked. */
-  void addFiles(List<RegisterAsset> files, EntryContext time) {
+  void addFiles(List<RegisterAsset> files) {
     for (RegisterAsset file : files) {
-      Asset asset = AssetFields.stamped(file.getAsset(), time);
-      insertUnindexed(asset, time);
-      new DeletedAssetRows(sql, time).removeReplacedBy(asset);
-      quotas.added(asset, time.caller(), time);
-      new DigestRows(sql, time.formatLevel()).put(asset.getChecksum(), file.getSparseDigest());
+      Asset asset = AssetFields.stamped(file.getAsset(), tx);
+      insertUnindexed(asset);
+      tx.deleted().removeReplacedBy(asset);
+      tx.quotas().added(asset, tx.caller());
+      tx.digests().put(asset.getChecksum(), file.getSparseDigest());
     }
-    SearchIndex.add(sql, files.stream().map(file -> file.getAsset().getId()).toList(), time);
+    SearchIndex.add(tx, files.stream().map(file -> file.getAsset().getId()).toList());
   }
 
-  private Outcome admit(RegisterAsset command, boolean alone, EntryContext time) {
+  private Outcome admit(RegisterAsset command, boolean alone) {
     Asset wanted = command.getAsset();
-    Outcome malformed = AssetFields.malformed(wanted, time.formatLevel());
+    Outcome malformed = AssetFields.malformed(wanted, tx.formatLevel());
     if (malformed != null) {
       return malformed;
     }
     String channel = command.getBuilt().getChannel();
     MoveChannel.Builder move =
         command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision();
-    Outcome unfit = channel.isEmpty() ? null : channels.refusal(move.build(), wanted);
+    Outcome unfit = channel.isEmpty() ? null : new ChannelHandler(tx).refusal(move.build(), wanted);
     if (unfit != null) {
       return unfit;
     }
     String uploadId = command.getUploadId();
     if (!uploadId.isEmpty()) {
-      Optional<String> before = uploads.assetOf(uploadId, time);
+      Optional<String> before = new UploadHandler(tx).assetOf(uploadId);
       Outcome instead =
           before.isPresent()
               ? completedBefore(command, before.get())
-              : uploads.refusal(uploadId, wanted, time);
+              : new UploadHandler(tx).refusal(uploadId, wanted);
       if (instead != null) {
         return instead;
       }
     }
     String reservationId = command.getReservationId();
     Optional<Reservation> reservation =
-        reservationId.isEmpty() ? Optional.empty() : blobs.reservation(reservationId);
-    Optional<Asset> holder = AssetRows.find(sql, wanted.getId()).map(Asset.Builder::build);
+        reservationId.isEmpty() ? Optional.empty() : tx.blobs().reservation(reservationId);
+    Optional<Asset> holder = tx.asset(wanted.getId());
     Outcome outcome;
     if (holder.isPresent()) {
-      outcome =
-          idTaken(command, holder.get(), reservation.filter(r -> r.live(time.clockMillis())), time);
+      outcome = idTaken(command, holder.get(), reservation.filter(r -> r.live(tx.clockMillis())));
     } else {
-      outcome = registerNew(command, reservation, alone, time);
+      outcome = registerNew(command, reservation, alone);
     }
     if (outcome.hasAssetRegistered()) {
-      blobs.unreserve(reservationId);
-      quotas.release(quotaReservation(command), time);
+      tx.blobs().unreserve(reservationId);
+      tx.quotas().release(quotaReservation(command));
       if (!uploadId.isEmpty()) {
-        uploads.complete(uploadId, outcome.getAssetRegistered().getAsset().getId(), time);
+        new UploadHandler(tx).complete(uploadId, outcome.getAssetRegistered().getAsset().getId());
       }
-      if (signatures.addAll(command)
+      if (new SignatureHandler(tx).addAll(command)
           && holder.isPresent()
-          && time.has(FormatFeature.SIGNATURE_LISTS)) {
+          && tx.has(FormatFeature.SIGNATURE_LISTS)) {
         outcome =
             outcome.toBuilder()
                 .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setSigned(true))
                 .build();
       }
       Asset asset = outcome.getAssetRegistered().getAsset();
-      new DigestRows(sql, time.formatLevel()).put(wanted.getChecksum(), command.getSparseDigest());
-      PullRows.addMetadata(sql, asset.getId(), command.getBuilt().getMetadata());
+      tx.digests().put(wanted.getChecksum(), command.getSparseDigest());
+      PullRows.addMetadata(tx.sql, asset.getId(), command.getBuilt().getMetadata());
       if (!channel.isEmpty()) {
         Note.Builder note =
             Note.newBuilder()
                 .setReason(asset.getType() == AssetType.ASSET_TYPE_SET ? "created" : "pulled");
-        var unused = channels.move(move.setAssetId(asset.getId()).setNote(note).build(), time);
+        var unused =
+            new ChannelHandler(tx).move(move.setAssetId(asset.getId()).setNote(note).build());
       }
-      completeBuilds(asset, time);
+      completeBuilds(asset);
     }
     return outcome;
   }
@@ -212,19 +182,19 @@ final class AssetHandler {
    * reservation of the second attempt.
    */
   private Outcome completedBefore(RegisterAsset command, String assetId) {
-    Optional<Asset> asset = AssetRows.find(sql, assetId).map(Asset.Builder::build);
+    Optional<Asset> asset = tx.asset(assetId);
     if (asset.isEmpty()) {
       return Rejections.assetNotFound("upload_id", assetId);
     }
-    blobs.unreserve(command.getReservationId());
+    tx.blobs().unreserve(command.getReservationId());
     return registered(asset.get(), true);
   }
 
-  private void completeBuilds(Asset asset, EntryContext time) {
+  private void completeBuilds(Asset asset) {
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
         && asset.getType() != AssetType.ASSET_TYPE_SET
         && !SetRows.isFile(asset)) {
-      builds.completeBy(asset, time);
+      new BuildHandler(tx).completeBy(asset);
     }
   }
 
@@ -238,11 +208,10 @@ final class AssetHandler {
   /**
    * Returns a rejection if garbage collection could have deleted the new asset's blob; else null.
    */
-  @Nullable Outcome unprotected(
-      RegisterAsset command, Optional<Reservation> reservation, EntryContext time) {
+  @Nullable Outcome unprotected(RegisterAsset command, Optional<Reservation> reservation) {
     Asset wanted = command.getAsset();
     if (!command.getReservationId().isEmpty()) {
-      if (reservation.isEmpty() || !reservation.get().live(time.clockMillis())) {
+      if (reservation.isEmpty() || !reservation.get().live(tx.clockMillis())) {
         return Rejections.rejected(
             Rule.RULE_RESERVATION_EXPIRED,
             "reservation_id",
@@ -254,39 +223,39 @@ final class AssetHandler {
             "the reservation \"" + command.getReservationId() + "\" is for other bytes");
       }
     }
-    return blobs.condemned(wanted.getBackendValue(), wanted.getLocation())
+    return tx.blobs().condemned(wanted.getBackendValue(), wanted.getLocation())
         ? locationBeingDeleted(wanted)
         : null;
   }
 
   private Outcome registerNew(
-      RegisterAsset command, Optional<Reservation> reservation, boolean alone, EntryContext time) {
-    String caller = time.caller();
+      RegisterAsset command, Optional<Reservation> reservation, boolean alone) {
+    String caller = tx.caller();
     Asset wanted = command.getAsset();
-    Outcome unprotected = unprotected(command, reservation, time);
+    Outcome unprotected = unprotected(command, reservation);
     if (unprotected != null) {
       return unprotected;
     }
     Outcome exceeded =
-        alone ? quotas.refusal(wanted, caller, quotaReservation(command), time) : null;
+        alone ? tx.quotas().refusal(wanted, caller, quotaReservation(command)) : null;
     if (exceeded != null) {
       return exceeded;
     }
-    Outcome tooMany = signatures.refusal(command, time);
+    Outcome tooMany = new SignatureHandler(tx).refusal(command);
     if (tooMany != null) {
       return tooMany;
     }
-    Asset asset = AssetFields.stamped(wanted, time);
-    insert(asset, time);
-    new DeletedAssetRows(sql, time).removeReplacedBy(asset);
-    quotas.added(asset, caller, time);
+    Asset asset = AssetFields.stamped(wanted, tx);
+    insert(asset);
+    tx.deleted().removeReplacedBy(asset);
+    tx.quotas().added(asset, caller);
     return registered(asset, false);
   }
 
   /** Inserts an imported asset that the caller has already validated. */
-  void add(Asset asset, EntryContext time) {
-    restore(asset, "", time);
-    new DeletedAssetRows(sql, time).removeReplacedBy(asset);
+  void add(Asset asset) {
+    restore(asset, "");
+    tx.deleted().removeReplacedBy(asset);
   }
 
   /**
@@ -294,39 +263,36 @@ final class AssetHandler {
    *
    * @param owner the caller whose quota it counts against; empty for none
    */
-  void restore(Asset asset, String owner, EntryContext time) {
-    insert(asset, time);
-    quotas.added(asset, owner, time);
-    completeBuilds(asset, time);
+  void restore(Asset asset, String owner) {
+    insert(asset);
+    tx.quotas().added(asset, owner);
+    completeBuilds(asset);
   }
 
   /**
    * Sets the time of last use of AVAILABLE assets, but never to an earlier one. Returns how many
    * assets it changed.
    */
-  Outcome touch(TouchAssets command, EntryContext time) {
+  Outcome touch(TouchAssets command) {
     int count = 0;
     for (String id : command.getAssetIdsList()) {
       count +=
-          !time.has(FormatFeature.ASSET_USE)
-              ? sql.update(TOUCH, time.wallSeconds(), id)
-              : sql.update(TOUCH_ON_BOTH_CLOCKS, time.wallSeconds(), id, time.clockMillis());
+          !tx.has(FormatFeature.ASSET_USE)
+              ? tx.sql.update(TOUCH, tx.wallSeconds(), id)
+              : tx.sql.update(TOUCH_ON_BOTH_CLOCKS, tx.wallSeconds(), id, tx.clockMillis());
     }
     return Outcome.newBuilder()
         .setAssetsTouched(AssetsTouched.newBuilder().setCount(count))
         .build();
   }
 
-  private Outcome recordDigest(RecordDigest command, EntryContext time) {
-    new DigestRows(sql, time.formatLevel()).put(command.getChecksum(), command.getSparseDigest());
+  private Outcome recordDigest(RecordDigest command) {
+    tx.digests().put(command.getChecksum(), command.getSparseDigest());
     return Outcome.newBuilder().setDigestRecorded(DigestRecorded.getDefaultInstance()).build();
   }
 
   private Outcome idTaken(
-      RegisterAsset command,
-      Asset holder,
-      Optional<Reservation> liveReservation,
-      EntryContext time) {
+      RegisterAsset command, Asset holder, Optional<Reservation> liveReservation) {
     Asset wanted = command.getAsset();
     boolean uploaded = !command.getReservationId().isEmpty();
     if (holder.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
@@ -337,68 +303,69 @@ final class AssetHandler {
               "asset.id",
               "the asset \"" + holder.getId() + "\" is being deleted");
     }
-    Asset compared = LabelRows.comparable(sql, wanted, holder, time.formatLevel());
+    Asset compared = LabelRows.comparable(tx, wanted, holder);
     if (!AssetFields.content(holder, uploaded).equals(AssetFields.content(compared, uploaded))) {
       return Rejections.rejected(
           Rule.RULE_ASSET_EXISTS,
           "asset.id",
           "the id \"" + holder.getId() + "\" is taken by an asset with other content");
     }
-    Outcome tooMany = signatures.refusal(command, time);
+    Outcome tooMany = new SignatureHandler(tx).refusal(command);
     if (tooMany != null) {
       return tooMany;
     }
-    return registered(used(healed(holder, wanted, liveReservation, time), time), true);
+    return registered(used(healed(holder, wanted, liveReservation)), true);
   }
 
   /** Updates an available asset's time of last use, because registering it again counts as use. */
-  private Asset used(Asset asset, EntryContext time) {
-    if (!time.has(FormatFeature.ASSET_USE)
+  private Asset used(Asset asset) {
+    if (!tx.has(FormatFeature.ASSET_USE)
         || asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return asset;
     }
-    AssetLastUse.record(sql, asset.getId(), time);
+    AssetLastUse.record(tx, asset.getId(), tx.wallSeconds());
     return asset.toBuilder()
-        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()))
+        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), tx.wallSeconds()))
         .build();
   }
 
   /** Keeps a repaired asset's old blob location for backups, in case the missing blob reappears. */
-  private void keepLeft(Asset asset, EntryContext time) {
+  private void keepLeft(Asset asset) {
     int backend = asset.getBackendValue();
     if (backend != StorageBackend.STORAGE_BACKEND_HTTP_VALUE
-        && !blobs.used(backend, asset.getLocation())) {
-      kept.keepForBackups(backend, asset.getLocation(), time.formatLevel());
+        && !tx.blobs().used(backend, asset.getLocation())) {
+      tx.keptBlobs().keepForBackups(backend, asset.getLocation());
     }
   }
 
   /** Repairs an asset whose blob was missing, by pointing it at the blob that was just uploaded. */
-  private Asset healed(
-      Asset holder, Asset wanted, Optional<Reservation> liveReservation, EntryContext time) {
+  private Asset healed(Asset holder, Asset wanted, Optional<Reservation> liveReservation) {
     boolean stored = liveReservation.filter(reservation -> reservation.isFor(wanted)).isPresent();
-    if (!stored || sql.update(HEAL, wanted.getLocation(), holder.getId()) == 0) {
+    if (!stored || tx.sql.update(HEAL, wanted.getLocation(), holder.getId()) == 0) {
       return holder;
     }
-    new AssetAvailability(sql, counters, time.formatLevel()).regain(holder.getId());
-    keepLeft(holder, time);
-    return AssetRows.find(sql, holder.getId()).orElseThrow().build();
+    tx.availability().regain(holder.getId());
+    keepLeft(holder);
+    return tx.asset(holder.getId()).orElseThrow();
   }
 
   /**
    * Repairs all assets whose missing blob has the same content as a newly uploaded file of a set.
    */
-  void healWith(RegisterAsset file, EntryContext time) {
+  void healWith(RegisterAsset file) {
     Asset stored = file.getAsset();
     for (String id :
-        sql.list(
-            time.has(FormatFeature.BOUNDED_WORK) ? LOST_BY_INDEX : LOST,
+        tx.sql.list(
+            tx.has(FormatFeature.BOUNDED_WORK) ? LOST_BY_INDEX : LOST,
             row -> row.text(1),
             stored.getChecksum(),
             stored.getBackendValue(),
             stored.getSizeBytes())) {
       Optional<Reservation> reservation =
-          blobs.reservation(file.getReservationId()).filter(held -> held.live(time.clockMillis()));
-      var unused = healed(AssetRows.find(sql, id).orElseThrow().build(), stored, reservation, time);
+          tx.blobs()
+              .reservation(file.getReservationId())
+              .filter(held -> held.live(tx.clockMillis()));
+      var unused = healed(tx.asset(id).orElseThrow(), stored, reservation);
     }
   }
 
@@ -415,13 +382,13 @@ final class AssetHandler {
         "an asset at \"" + wanted.getLocation() + "\" is being deleted; try again when it is gone");
   }
 
-  private void insert(Asset asset, EntryContext time) {
-    insertUnindexed(asset, time);
-    SearchIndex.add(sql, List.of(asset.getId()), time);
+  private void insert(Asset asset) {
+    insertUnindexed(asset);
+    SearchIndex.add(tx, List.of(asset.getId()));
   }
 
-  private void insertUnindexed(Asset asset, EntryContext time) {
-    sql.updateOne(
+  private void insertUnindexed(Asset asset) {
+    tx.sql.updateOne(
         INSERT,
         asset.getId(),
         asset.getName(),
@@ -436,9 +403,9 @@ final class AssetHandler {
         asset.getLastAccessedAt(),
         asset.getBuildId(),
         asset.getSourceImage());
-    AssetLastUse.begin(sql, asset.getId(), time);
-    counters.assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
-    LabelRows.insert(sql, asset);
+    AssetLastUse.begin(tx, asset.getId());
+    tx.counters().assetAdded(asset.getTypeValue(), asset.getStatusValue(), asset.getSizeBytes());
+    LabelRows.insert(tx.sql, asset);
   }
 
   static AuditedChange.@Nullable Builder event(RegisterAsset command, Outcome outcome) {

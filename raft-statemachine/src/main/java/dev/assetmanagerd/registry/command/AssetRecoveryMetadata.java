@@ -6,35 +6,29 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.sql.ReadContext;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.blob.BlobWriters;
-import dev.assetmanagerd.registry.table.blob.DigestRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Tables;
 import java.util.Optional;
 
 /** Collects the metadata needed to undelete an asset, or to recover a VM from the store. */
-public record AssetRecoveryMetadata(ReadContext context) {
+public record AssetRecoveryMetadata(Tables tables) {
   DeletedRecord.Builder of(Asset asset) {
-    Sql sql = context.sql();
-    int level = context.formatLevel();
+
     String id = asset.getId();
     DeletedRecord.Builder record =
         DeletedRecord.newBuilder()
             .setAsset(asset.toBuilder().clearReferenceCount())
-            .setOwner(new QuotaAccounting(sql).owner(id))
-            .setLabelRevision(LabelRows.revision(sql, id, level))
-            .addAllSignatures(SignatureHandler.of(sql, id))
-            .setMetadata(PullRows.metadata(sql, id, level).orElse(ByteString.EMPTY))
-            .setSparseDigest(new DigestRows(sql, level).of(asset.getChecksum()));
-    new SetRows(sql, level)
+            .setOwner(tables.quotas().owner(id))
+            .setLabelRevision(LabelRows.revision(tables, id))
+            .addAllSignatures(SignatureHandler.of(tables.sql, id))
+            .setMetadata(
+                PullRows.metadata(tables.sql, id, tables.formatLevel()).orElse(ByteString.EMPTY))
+            .setSparseDigest(tables.digests().of(asset.getChecksum()));
+    tables
+        .sets()
         .members(asset)
         .forEach(
             member ->
@@ -42,16 +36,14 @@ public record AssetRecoveryMetadata(ReadContext context) {
                     .addMembersBuilder()
                     .setAssetId(member.getId())
                     .setChecksum(member.getChecksum()));
-    new SaveRows(sql, level, context.clockMillis()).find(id).ifPresent(record::setSnapshot);
-    new BlobWriters(sql, level, context.clockMillis())
-        .of(asset.getLocation())
-        .ifPresent(record::setWriter);
+    tables.saves().find(id).ifPresent(record::setSnapshot);
+    tables.writers().of(asset.getLocation()).ifPresent(record::setWriter);
     return record;
   }
 
   /** Builds a VM's recovery record from its current state; empty if the VM is unknown. */
   public Optional<VmNote> recoveryRecordOf(String name) {
-    VmRows vms = new VmRows(context.sql(), context.formatLevel(), context.clockMillis());
+    VmRows vms = tables.vms();
     return vms.recoveryRecords()
         .state(name)
         .map(
@@ -65,7 +57,7 @@ public record AssetRecoveryMetadata(ReadContext context) {
                       .setRecord(
                           RecoveryRecordRows.essentials(record).toBuilder()
                               .addAllEndedClaims(record.getEndedClaimsList()));
-              new FormerBlobLists(context).addTo(note);
+              new FormerBlobLists(tables).addTo(note);
               LabelBudget labels = new LabelBudget();
               vms.snapshots().kept(name).forEach(id -> note.addSaves(labels.apply(of(id).build())));
               note.getSavesList().stream()
@@ -78,6 +70,6 @@ public record AssetRecoveryMetadata(ReadContext context) {
   }
 
   private DeletedRecord.Builder of(String id) {
-    return of(AssetRows.find(context.sql(), id).orElseThrow().build());
+    return of(tables.asset(id).orElseThrow());
   }
 }

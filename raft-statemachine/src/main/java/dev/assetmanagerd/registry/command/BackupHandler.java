@@ -14,20 +14,18 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TendBackups;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.blob.BackupRows;
 import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Maintains the catalogue of backups. */
-public final class BackupHandler {
+public record BackupHandler(Transaction tx) {
   /** Limits the number of backups, so that listing them all stays cheap. */
   public static final int BACKUPS_MAX = 1_000;
 
@@ -132,16 +130,6 @@ public final class BackupHandler {
                   BackupHandler::tend)),
           TABLES);
 
-  private final Sql sql;
-  private final BackupRows rows;
-  private final BlobsKeptForBackups kept;
-
-  BackupHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.rows = new BackupRows(sql);
-    this.kept = new BlobsKeptForBackups(sql);
-  }
-
   /**
    * An expired backup.
    *
@@ -150,32 +138,32 @@ public final class BackupHandler {
    */
   private record RunOut(String id, boolean hasFile) {}
 
-  Outcome begin(BeginBackup command, EntryContext time) {
+  Outcome begin(BeginBackup command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
-    Optional<Backup> there = rows.find(command.getBackupId());
+    Optional<Backup> there = tx.backups().find(command.getBackupId());
     if (there.isPresent()) {
       return there.get().getLocation().equals(command.getLocation())
           ? begun(there.get())
           : Rejections.invalid(
               "backup_id", "the backup \"" + command.getBackupId() + "\" has another location");
     }
-    if (sql.integer(COUNT) >= BACKUPS_MAX) {
+    if (tx.sql.integer(COUNT) >= BACKUPS_MAX) {
       return Rejections.rejected(
           Rule.RULE_TOO_MANY_BACKUPS, "", BACKUPS_MAX + " backups are known; forget some first");
     }
-    new BlobsKeptForBackups(sql).listAll(time);
-    sql.updateOne(
+    tx.keptBlobs().listAll();
+    tx.sql.updateOne(
         BEGIN,
-        sql.integer(NEXT_NUMBER),
+        tx.sql.integer(NEXT_NUMBER),
         command.getBackupId(),
         command.getLineage(),
         command.getLocation(),
         command.getKeepMillis(),
-        time.after(command.getPendingMillis()),
-        time.wallSeconds());
+        tx.after(command.getPendingMillis()),
+        tx.wallSeconds());
     return begun(required(command.getBackupId()));
   }
 
@@ -196,8 +184,8 @@ public final class BackupHandler {
    * Marks a backup as complete; repeating this changes nothing. A backup with neither a location
    * nor a retention period is removed from the catalogue at once.
    */
-  Outcome complete(CompleteBackup command, EntryContext time) {
-    Optional<Backup> found = rows.find(command.getBackupId());
+  Outcome complete(CompleteBackup command) {
+    Optional<Backup> found = tx.backups().find(command.getBackupId());
     if (found.isEmpty() || found.get().getState() == Backup.State.STATE_FORGETTING) {
       return notFound(command.getBackupId());
     }
@@ -209,10 +197,10 @@ public final class BackupHandler {
       return completed(backup);
     }
     boolean lookedAfter = !backup.getLocation().isEmpty();
-    sql.updateOne(
+    tx.sql.updateOne(
         COMPLETE,
-        lookedAfter ? null : time.after(backup.getKeepMillis()),
-        time.wallSeconds(),
+        lookedAfter ? null : tx.after(backup.getKeepMillis()),
+        tx.wallSeconds(),
         command.getLogTerm(),
         command.getLogIndex(),
         command.getSizeBytes(),
@@ -221,45 +209,45 @@ public final class BackupHandler {
         backup.getId());
     Outcome outcome = completed(required(backup.getId()));
     if (!lookedAfter && backup.getKeepMillis() == 0) {
-      sql.updateOne(REMOVE, backup.getId());
+      tx.sql.updateOne(REMOVE, backup.getId());
     }
     return outcome;
   }
 
   Outcome forget(ForgetBackup command) {
-    Optional<Backup> found = rows.find(command.getBackupId());
+    Optional<Backup> found = tx.backups().find(command.getBackupId());
     if (found.isEmpty()) {
       return notFound(command.getBackupId());
     }
     BackupForgotten.Builder forgotten = BackupForgotten.newBuilder();
     if (command.getFileGone() || found.get().getLocation().isEmpty()) {
-      sql.updateOne(REMOVE, command.getBackupId());
+      tx.sql.updateOne(REMOVE, command.getBackupId());
     } else {
-      sql.updateOne(FORGETTING, command.getBackupId());
+      tx.sql.updateOne(FORGETTING, command.getBackupId());
       forgotten.setBackup(required(command.getBackupId()));
     }
     return Outcome.newBuilder().setBackupForgotten(forgotten).build();
   }
 
-  Outcome tend(TendBackups command, EntryContext time) {
+  Outcome tend(TendBackups command) {
     int limit = command.getLimit();
     if (limit < 1 || limit > TENDED_MAX) {
       return Rejections.invalid("limit", limit + " is not 1 to " + TENDED_MAX);
     }
     List<RunOut> runOut =
-        sql.list(
+        tx.sql.list(
             RUN_OUT,
             row -> new RunOut(row.text(1), row.small(2) == 1),
             command.getLineage(),
-            time.clockMillis(),
+            tx.clockMillis(),
             limit + 1);
     BackupsTended.Builder tended = BackupsTended.newBuilder().setMore(runOut.size() > limit);
     for (RunOut backup : runOut.subList(0, Math.min(limit, runOut.size()))) {
-      sql.updateOne(backup.hasFile() ? FORGETTING : REMOVE, backup.id());
+      tx.sql.updateOne(backup.hasFile() ? FORGETTING : REMOVE, backup.id());
       tended.addBackupIds(backup.id());
     }
     BlobsKeptForBackups.Released released =
-        kept.release(limit, command.getSpareThrough(), new BlobRelease(sql, time)::isOfSave, time);
+        tx.keptBlobs().release(limit, command.getSpareThrough(), new BlobRelease(tx)::isOfSave);
     return Outcome.newBuilder()
         .setBackupsTended(
             tended
@@ -270,7 +258,8 @@ public final class BackupHandler {
   }
 
   private Backup required(String id) {
-    return rows.find(id)
+    return tx.backups()
+        .find(id)
         .orElseThrow(
             () ->
                 new RegistryException(

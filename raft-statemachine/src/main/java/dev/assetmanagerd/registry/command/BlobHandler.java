@@ -18,17 +18,11 @@ import dev.assetmanagerd.log.v1.ReserveUniqueBlobs;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.AssetSizeLimit;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetAvailability;
-import dev.assetmanagerd.registry.table.RegistryCounters;
-import dev.assetmanagerd.registry.table.blob.BlobHolders;
 import dev.assetmanagerd.registry.table.blob.BlobRows;
-import dev.assetmanagerd.registry.table.blob.BlobWriters;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
@@ -40,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * Tracks the life cycle of blobs: reserved for an upload, marked for deletion ("condemned"),
  * deleted, or missing.
  */
-final class BlobHandler {
+record BlobHandler(Transaction tx) {
   /**
    * Finds the checksum-derived location of an asset with the given status and content. Skips
    * locations with a tombstone (the record of a blob's deletion), because a file that reappears
@@ -133,60 +127,47 @@ final class BlobHandler {
                   BlobHandler::record)),
           List.of());
 
-  private final Sql sql;
-  private final BlobRows blobs;
-
-  private final RegistryCounters counters;
-
-  BlobHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.blobs = new BlobRows(sql);
-
-    this.counters = context.counters();
-  }
-
   /**
    * Reserves a blob location for an upload. Repeating the command with the same id extends the
    * reservation, unless it has expired.
    */
-  Outcome reserve(ReserveBlob command, EntryContext time) {
-    Outcome malformed = malformed(command, time.formatLevel());
+  Outcome reserve(ReserveBlob command) {
+    Outcome malformed = malformed(command, tx.formatLevel());
     if (malformed != null) {
       return malformed;
     }
-    long expiresAt = time.after(command.getTtlMillis());
-    Optional<BlobRows.Reservation> held = blobs.reservation(command.getReservationId());
+    long expiresAt = tx.after(command.getTtlMillis());
+    Optional<BlobRows.Reservation> held = tx.blobs().reservation(command.getReservationId());
     if (held.isPresent()) {
-      return prolong(command, held.get(), expiresAt, time);
+      return prolong(command, held.get(), expiresAt);
     }
     return Outcome.newBuilder()
-        .setBlobReserved(
-            add(command, existing(command, time).orElseGet(() -> nextName(command, time)), time))
+        .setBlobReserved(add(command, existing(command).orElseGet(() -> nextName(command))))
         .build();
   }
 
-  Outcome reserveUnique(ReserveUniqueBlobs command, EntryContext time) {
+  Outcome reserveUnique(ReserveUniqueBlobs command) {
     Set<String> ids = new HashSet<>();
     for (ReserveBlob blob : command.getBlobsList()) {
-      Outcome malformed = malformed(blob, time.formatLevel());
+      Outcome malformed = malformed(blob, tx.formatLevel());
       if (malformed != null) {
         return malformed;
       }
       String id = blob.getReservationId();
-      if (!ids.add(id) || blobs.reservation(id).isPresent()) {
+      if (!ids.add(id) || tx.blobs().reservation(id).isPresent()) {
         return Rejections.invalid("reservation_id", "the reservation \"" + id + "\" exists");
       }
     }
     BlobsReserved.Builder reserved = BlobsReserved.newBuilder();
     String vm = command.getVm();
-    String uid = new VmRows(sql, time).live(vm).map(live -> VmRows.uid(vm, live)).orElse("");
+    String uid = tx.vms().live(vm).map(live -> VmRows.uid(vm, live)).orElse("");
     for (ReserveBlob blob : command.getBlobsList()) {
       String location =
-          vm.isEmpty() || !time.has(FormatFeature.BLOB_WRITERS)
-              ? existing(blob, time).orElseGet(() -> uniqueName(blob, vm, time))
-              : locationForVm(blob, vm, uid, time);
-      reserved.addBlobs(add(blob, location, time));
-      new ErasureRows(sql, time).addFormer(vm, uid, location);
+          vm.isEmpty() || !tx.has(FormatFeature.BLOB_WRITERS)
+              ? existing(blob).orElseGet(() -> uniqueName(blob, vm))
+              : locationForVm(blob, vm, uid);
+      reserved.addBlobs(add(blob, location));
+      tx.erasures().addFormer(vm, uid, location);
     }
     return Outcome.newBuilder().setBlobsReserved(reserved).build();
   }
@@ -195,16 +176,15 @@ final class BlobHandler {
    * A VM shares no location with other uploads, so that its erasure needs no knowledge of them. The
    * exception is a missing blob, which the upload repairs.
    */
-  private String locationForVm(ReserveBlob blob, String vm, String uid, EntryContext time) {
-    BlobWriters writers = new BlobWriters(sql, time);
+  private String locationForVm(ReserveBlob blob, String vm, String uid) {
     Optional<String> known =
-        writers.ownLocation(vm, uid, blob).or(() -> withBytes(blob, ERROR, time));
+        tx.writers().ownLocation(vm, uid, blob).or(() -> withBytes(blob, ERROR));
     if (known.isPresent()) {
-      writers.reservedAgain(known.get());
+      tx.writers().reservedAgain(known.get());
       return known.get();
     }
-    String location = unusedName(blob, time);
-    writers.add(location, vm, uid);
+    String location = unusedName(blob);
+    tx.writers().add(location, vm, uid);
     return location;
   }
 
@@ -212,7 +192,7 @@ final class BlobHandler {
    * Derives a unique location from the reservation's random id. A restore sets the cluster clock
    * back, so a suffix from the clock could be that of an upload which the registry has lost.
    */
-  private String unusedName(ReserveBlob blob, EntryContext time) {
+  private String unusedName(ReserveBlob blob) {
     long offset =
         Hashing.sha256().hashString(blob.getReservationId(), StandardCharsets.UTF_8).asInt();
     int backend = blob.getBackendValue();
@@ -221,24 +201,24 @@ final class BlobHandler {
           BlobName.FIRST_UNIQUE
               + Math.floorMod(offset++, BlobName.END_OF_UNIQUE - BlobName.FIRST_UNIQUE);
       String name = new BlobName(blob.getChecksum(), number).location();
-      if (!blobs.tombstone(backend, name, time.clockMillis())
-          && !blobs.claimed(backend, name)
-          && new BlobWriters(sql, time).of(name).isEmpty()) {
+      if (!tx.blobs().tombstone(backend, name)
+          && !tx.blobs().claimed(backend, name)
+          && tx.writers().of(name).isEmpty()) {
         return name;
       }
     }
   }
 
-  private BlobReserved add(ReserveBlob command, String location, EntryContext time) {
-    sql.updateOne(
+  private BlobReserved add(ReserveBlob command, String location) {
+    tx.sql.updateOne(
         RESERVE,
         command.getReservationId(),
         command.getBackendValue(),
         location,
         command.getChecksum(),
         command.getSizeBytes(),
-        time.after(command.getTtlMillis()));
-    sql.update(PRUNE, time.clockMillis());
+        tx.after(command.getTtlMillis()));
+    tx.sql.update(PRUNE, tx.clockMillis());
     return reserved(command, location);
   }
 
@@ -246,7 +226,7 @@ final class BlobHandler {
    * Marks blobs for deletion, unless they are in use, reserved, kept for a backup or already
    * marked.
    */
-  Outcome condemn(CondemnBlobs command, EntryContext time) {
+  Outcome condemn(CondemnBlobs command) {
     int backend = command.getBackendValue();
     Outcome malformed = malformed(backend, command.getLocationsList());
     if (malformed != null) {
@@ -254,8 +234,8 @@ final class BlobHandler {
     }
     BlobsCondemned.Builder condemned = BlobsCondemned.newBuilder();
     for (String location : command.getLocationsList()) {
-      if (new BlobHolders(sql, time).isOrphan(backend, location)) {
-        blobs.condemn(backend, location);
+      if (tx.holders().isOrphan(backend, location)) {
+        tx.blobs().condemn(backend, location);
         condemned.addLocations(location);
       }
     }
@@ -266,7 +246,7 @@ final class BlobHandler {
    * Records that condemned blobs were deleted. Ignores blobs that are not condemned, or still have
    * an asset.
    */
-  Outcome forget(ForgetBlobs command, EntryContext time) {
+  Outcome forget(ForgetBlobs command) {
     int backend = command.getBackendValue();
     Outcome malformed = malformed(backend, command.getLocationsList());
     if (malformed != null) {
@@ -274,7 +254,7 @@ final class BlobHandler {
     }
     BlobsForgotten.Builder forgotten = BlobsForgotten.newBuilder();
     for (String location : command.getLocationsList()) {
-      if (blobs.gone(backend, location, time)) {
+      if (tx.blobs().gone(backend, location)) {
         forgotten.addLocations(location);
       }
     }
@@ -282,15 +262,14 @@ final class BlobHandler {
   }
 
   /** Records which assets' blobs are missing or have reappeared. Existing leases are unaffected. */
-  Outcome record(NoteBlobs command, EntryContext time) {
-    AssetAvailability availability = new AssetAvailability(sql, counters, time.formatLevel());
+  Outcome record(NoteBlobs command) {
     int missing = 0;
     for (String id : command.getMissingAssetIdsList()) {
-      missing += availability.lose(id) ? 1 : 0;
+      missing += tx.availability().lose(id) ? 1 : 0;
     }
     int found = 0;
     for (String id : command.getFoundAssetIdsList()) {
-      found += availability.regain(id) ? 1 : 0;
+      found += tx.availability().regain(id) ? 1 : 0;
     }
     return Outcome.newBuilder()
         .setBlobsNoted(BlobsNoted.newBuilder().setBecameMissing(missing).setBecameAvailable(found))
@@ -324,8 +303,7 @@ final class BlobHandler {
     return AssetSizeLimit.refusal("size_bytes", command.getSizeBytes(), formatLevel);
   }
 
-  private Outcome prolong(
-      ReserveBlob command, BlobRows.Reservation held, long expiresAt, EntryContext time) {
+  private Outcome prolong(ReserveBlob command, BlobRows.Reservation held, long expiresAt) {
     boolean same =
         held.backend() == command.getBackendValue()
             && held.checksum().equals(command.getChecksum())
@@ -335,19 +313,20 @@ final class BlobHandler {
           "reservation_id",
           "the reservation \"" + command.getReservationId() + "\" is for other bytes");
     }
-    if (!held.live(time.clockMillis())) {
+    if (!held.live(tx.clockMillis())) {
       return Rejections.rejected(
           Rule.RULE_RESERVATION_EXPIRED,
           "reservation_id",
           "the reservation \"" + command.getReservationId() + "\" has expired");
     }
-    sql.updateOne(PROLONG, expiresAt, command.getReservationId());
+    tx.sql.updateOne(PROLONG, expiresAt, command.getReservationId());
     return Outcome.newBuilder().setBlobReserved(reserved(command, held.location())).build();
   }
 
   private BlobReserved reserved(ReserveBlob command, String location) {
     boolean stored =
-        sql.first(
+        tx.sql
+            .first(
                 AVAILABLE_AT,
                 row -> true,
                 location,
@@ -366,50 +345,49 @@ final class BlobHandler {
    * Returns the location of an AVAILABLE asset with the same bytes, otherwise that of an asset
    * whose blob is missing, which the upload then repairs.
    */
-  private Optional<String> existing(ReserveBlob command, EntryContext time) {
-    return withBytes(command, AVAILABLE, time).or(() -> withBytes(command, ERROR, time));
+  private Optional<String> existing(ReserveBlob command) {
+    return withBytes(command, AVAILABLE).or(() -> withBytes(command, ERROR));
   }
 
   /**
    * Chooses a location that was never used before. A retry gets the location of its earlier
    * attempt, so that it leaves no orphaned blob.
    */
-  private String uniqueName(ReserveBlob command, String vm, EntryContext time) {
-    boolean hasWriters = time.has(FormatFeature.BLOB_WRITERS);
-    return sql.first(
+  private String uniqueName(ReserveBlob command, String vm) {
+    boolean hasWriters = tx.has(FormatFeature.BLOB_WRITERS);
+    return tx.sql
+        .first(
             RESERVED_LOCATION.formatted(hasWriters ? OF_NO_VM : ""),
             row -> row.text(1),
             new BlobName(command.getChecksum(), 1).location(),
             command.getBackendValue(),
             command.getSizeBytes(),
-            time.clockMillis())
-        .orElseGet(() -> hasWriters ? unusedName(command, time) : nameByClock(command, vm, time));
+            tx.clockMillis())
+        .orElseGet(() -> hasWriters ? unusedName(command) : nameByClock(command, vm));
   }
 
   /** The unique locations of levels 8 to 10. */
-  private String nameByClock(ReserveBlob command, String vm, EntryContext time) {
+  private String nameByClock(ReserveBlob command, String vm) {
     // An erasure can then tell a VM's saves from a template that was uploaded in the same second.
-    boolean roundUp = !vm.isEmpty() && time.has(FormatFeature.SPARED_BLOBS);
-    long number = BlobName.FIRST_UNIQUE + time.clockMillis() / 1000 + (roundUp ? 1 : 0);
-    return number < BlobName.END_OF_UNIQUE
-        ? firstFreeName(command, number, time)
-        : nextName(command, time);
+    boolean roundUp = !vm.isEmpty() && tx.has(FormatFeature.SPARED_BLOBS);
+    long number = BlobName.FIRST_UNIQUE + tx.clockMillis() / 1000 + (roundUp ? 1 : 0);
+    return number < BlobName.END_OF_UNIQUE ? firstFreeName(command, number) : nextName(command);
   }
 
-  private Optional<String> withBytes(ReserveBlob command, int status, EntryContext time) {
-    boolean hasWriters = time.has(FormatFeature.BLOB_WRITERS);
+  private Optional<String> withBytes(ReserveBlob command, int status) {
+    boolean hasWriters = tx.has(FormatFeature.BLOB_WRITERS);
     String assets =
         !hasWriters
             ? "assets AS a INDEXED BY assets_by_location"
             : status == ERROR ? "assets AS a INDEXED BY assets_lost" : FIRST_COPIES;
-    return sql.first(
+    return tx.sql.first(
         STORED.formatted(assets, status, hasWriters && status == AVAILABLE ? OF_NO_VM : ""),
         row -> row.text(1),
         new BlobName(command.getChecksum(), 1).location(),
         command.getBackendValue(),
         command.getChecksum(),
         command.getSizeBytes(),
-        time.clockMillis());
+        tx.clockMillis());
   }
 
   /**
@@ -417,28 +395,29 @@ final class BlobHandler {
    * was marked for deletion. The suffix depends only on remembered deletions, so concurrent uploads
    * of the same content get the same location.
    */
-  private String nextName(ReserveBlob command, EntryContext time) {
+  private String nextName(ReserveBlob command) {
     long last =
-        sql.first(
+        tx.sql
+            .first(
                 LAST_NUMBER,
                 row -> row.integer(1),
                 command.getChecksum(),
                 command.getBackendValue(),
-                time.clockMillis(),
-                time.has(FormatFeature.UNIQUE_LOCATIONS)
+                tx.clockMillis(),
+                tx.has(FormatFeature.UNIQUE_LOCATIONS)
                     ? BlobName.FIRST_UNIQUE
                     : BlobName.END_OF_UNIQUE,
                 BlobName.END_OF_UNIQUE)
             .orElse(0L);
     return last < BlobName.MAX_NUMBER
         ? new BlobName(command.getChecksum(), last + 1).location()
-        : firstFreeName(command, 1, time);
+        : firstFreeName(command, 1);
   }
 
-  private String firstFreeName(ReserveBlob command, long firstNumber, EntryContext time) {
+  private String firstFreeName(ReserveBlob command, long firstNumber) {
     long number = firstNumber;
     String name = new BlobName(command.getChecksum(), number).location();
-    while (blobs.tombstone(command.getBackendValue(), name, time.clockMillis())) {
+    while (tx.blobs().tombstone(command.getBackendValue(), name)) {
       number++;
       name = new BlobName(command.getChecksum(), number).location();
     }

@@ -15,25 +15,23 @@ import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Requests builds, and completes them when their asset is registered. */
-final class BuildHandler {
+record BuildHandler(Transaction tx) {
   /** How long a finished build is remembered. */
   static final long FINISHED_MILLIS = 7L * 24 * 3600 * 1000;
 
@@ -66,21 +64,11 @@ final class BuildHandler {
                   "TB",
                   "CREATE TABLE asset_metadata (asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE, json BLOB NOT NULL) STRICT")));
 
-  private final Sql sql;
-  private final BuildRows builds;
-  private final RegistryCounters counters;
-
-  BuildHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.builds = new BuildRows(sql);
-    this.counters = context.counters();
-  }
-
   /**
    * Creates a build, unless a matching asset or build exists. This is checked while the command is
    * applied, so concurrent requests share one build.
    */
-  Outcome request(RequestBuild command, EntryContext time) {
+  Outcome request(RequestBuild command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
@@ -90,50 +78,50 @@ final class BuildHandler {
     if (found.isPresent()) {
       return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
     }
-    Optional<Build> before = builds.find(command.getKey());
+    Optional<Build> before = tx.builds().find(command.getKey());
     if (before.isPresent()
         && (pull
             ? before.get().getStateValue() < State.STATE_COMPLETED_VALUE
-            : isAnswer(before.get(), time))) {
+            : isAnswer(before.get()))) {
       return requested(BuildRequested.newBuilder().setBuild(before.get()));
     }
-    before.ifPresent(build -> builds.delete(build.getKey()));
-    Build wanted = wanted(command, before, time);
-    builds.insert(wanted, command.getType());
+    before.ifPresent(build -> tx.builds().delete(build.getKey()));
+    Build wanted = wanted(command, before);
+    tx.builds().insert(wanted, command.getType());
     if (pull) {
       Origin.Builder origin =
-          Origin.newBuilder().setCaller(time.caller()).setMethod("ImageService/PullAsset");
+          Origin.newBuilder().setCaller(tx.caller()).setMethod("ImageService/PullAsset");
       PullRows.addOrder(
-          sql,
+          tx.sql,
           command.getKey(),
           PullOrder.newBuilder().setRequest(command.getPull()).setOrigin(origin).build());
     }
-    long finishedUntil = time.clockMillis() - FINISHED_MILLIS;
-    builds.prune(finishedUntil, 2);
+    long finishedUntil = tx.clockMillis() - FINISHED_MILLIS;
+    tx.builds().prune(finishedUntil, 2);
     return requested(BuildRequested.newBuilder().setBuild(wanted).setCreated(true));
   }
 
   /** Completes the unfinished builds that this AVAILABLE asset is the result of. */
-  void completeBy(Asset asset, EntryContext time) {
-    for (Build build : builds.thatMade(asset)) {
-      if (time.has(FormatFeature.DISTINCT_BUILD_RESULTS) && BuildRows.contradicts(build, asset)) {
+  void completeBy(Asset asset) {
+    for (Build build : tx.builds().thatMade(asset)) {
+      if (tx.has(FormatFeature.DISTINCT_BUILD_RESULTS) && BuildRows.contradicts(build, asset)) {
         continue;
       }
-      builds.update(completed(build.toBuilder(), asset.getId(), time));
-      counters.buildMoved(Build.State.STATE_COMPLETED);
+      tx.builds().update(completed(build.toBuilder(), asset.getId()));
+      tx.counters().buildMoved(Build.State.STATE_COMPLETED);
     }
   }
 
   /** The final state of a build whose asset exists. */
-  static Build completed(Build.Builder build, String assetId, EntryContext time) {
+  Build completed(Build.Builder build, String assetId) {
     return build
         .setState(State.STATE_COMPLETED)
         .setAssetId(assetId)
         .clearError()
         .clearNotBeforeMillis()
         .clearFailures()
-        .setSinceMillis(time.clockMillis())
-        .setChangedAt(time.wallSeconds())
+        .setSinceMillis(tx.clockMillis())
+        .setChangedAt(tx.wallSeconds())
         .build();
   }
 
@@ -180,7 +168,7 @@ final class BuildHandler {
             command.getSelectorMap(),
             null,
             1);
-    List<Asset> found = new AssetListing(sql).page(query).assets();
+    List<Asset> found = new AssetListing(tx.sql).page(query).assets();
     return found.stream().findFirst();
   }
 
@@ -190,20 +178,20 @@ final class BuildHandler {
    * available and unchanged. In the last case the request's query does not match the asset, but
    * building again would not help.
    */
-  private boolean isAnswer(Build build, EntryContext time) {
+  private boolean isAnswer(Build build) {
     return switch (build.getState()) {
-      case STATE_FAILED -> time.clockMillis() < build.getNotBeforeMillis();
+      case STATE_FAILED -> tx.clockMillis() < build.getNotBeforeMillis();
       case STATE_COMPLETED ->
-          AssetStatusChecks.isAvailable(sql, build.getAssetId())
-              && (!time.has(FormatFeature.REBUILD_AFTER_RELABEL) || isAsBuilt(build, time));
+          AssetStatusChecks.isAvailable(tx.sql, build.getAssetId())
+              && (!tx.has(FormatFeature.REBUILD_AFTER_RELABEL) || isAsBuilt(build));
       default -> true;
     };
   }
 
   /** Whether the build's asset is unchanged: not relabelled, and not replaced under the same id. */
-  private boolean isAsBuilt(Build build, EntryContext time) {
-    return LabelRows.revision(sql, build.getAssetId(), time.formatLevel()) == 0
-        && AssetRows.find(sql, build.getAssetId()).orElseThrow().getCreatedAt()
+  private boolean isAsBuilt(Build build) {
+    return LabelRows.revision(tx, build.getAssetId()) == 0
+        && AssetRows.find(tx.sql, build.getAssetId()).orElseThrow().getCreatedAt()
             <= build.getChangedAt();
   }
 
@@ -211,20 +199,20 @@ final class BuildHandler {
    * Creates a build in the WANTED state. It inherits the previous build's attempt number, by which
    * builderd identifies attempts, and its count of consecutive failures.
    */
-  private Build wanted(RequestBuild command, Optional<Build> before, EntryContext time) {
+  private Build wanted(RequestBuild command, Optional<Build> before) {
     return Build.newBuilder()
         .setKey(command.getKey())
         .setImage(command.getImage())
         .putAllBuildLabels(command.getBuildLabelsMap())
         .putAllSelector(command.getSelectorMap())
-        .setSuggestedAssetId(resultId(command, time))
+        .setSuggestedAssetId(resultId(command))
         .setState(State.STATE_WANTED)
         .setAttempt(before.map(Build::getAttempt).orElse(0))
         .setFailures(before.map(Build::getFailures).orElse(0))
-        .setRequestedAt(time.wallSeconds())
-        .setChangedAt(time.wallSeconds())
-        .setDeadlineMillis(time.after(command.getTimeoutMillis()))
-        .setSinceMillis(time.clockMillis())
+        .setRequestedAt(tx.wallSeconds())
+        .setChangedAt(tx.wallSeconds())
+        .setDeadlineMillis(tx.after(command.getTimeoutMillis()))
+        .setSinceMillis(tx.clockMillis())
         .build();
   }
 
@@ -232,11 +220,11 @@ final class BuildHandler {
    * Chooses the id of the build's asset. Replaces a suggested id that another build uses, because
    * the first result would otherwise complete both builds.
    */
-  private String resultId(RequestBuild command, EntryContext time) {
-    return time.has(FormatFeature.DISTINCT_BUILD_RESULTS)
+  private String resultId(RequestBuild command) {
+    return tx.has(FormatFeature.DISTINCT_BUILD_RESULTS)
             && command.getPull().isEmpty()
-            && builds.isSuggested(command.getSuggestedAssetId())
-        ? "build-" + command.getKey().substring(0, 24) + "-" + time.clockMillis()
+            && tx.builds().isSuggested(command.getSuggestedAssetId())
+        ? "build-" + command.getKey().substring(0, 24) + "-" + tx.clockMillis()
         : command.getSuggestedAssetId();
   }
 

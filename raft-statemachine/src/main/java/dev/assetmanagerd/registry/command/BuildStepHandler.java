@@ -10,13 +10,10 @@ import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetStatusChecks;
-import dev.assetmanagerd.registry.table.BuildRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -37,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each step names its attempt. A late or repeated step does not match, and changes nothing.
  */
-final class BuildStepHandler {
+record BuildStepHandler(Transaction tx) {
   private static final Set<State> ASKED = EnumSet.of(State.STATE_STARTING, State.STATE_BUILDING);
   private static final Set<State> UNFINISHED =
       EnumSet.of(State.STATE_WANTED, State.STATE_STARTING, State.STATE_BUILDING);
@@ -53,39 +50,29 @@ final class BuildStepHandler {
                   BuildStepHandler::advance)),
           List.of());
 
-  private final Sql sql;
-  private final BuildRows builds;
-  private final RegistryCounters counters;
-
-  BuildStepHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.builds = new BuildRows(sql);
-    this.counters = context.counters();
-  }
-
-  Outcome advance(AdvanceBuild command, EntryContext time) {
+  Outcome advance(AdvanceBuild command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
-    Optional<Build> found = builds.find(command.getKey());
+    Optional<Build> found = tx.builds().find(command.getKey());
     if (found.isEmpty()) {
       return Rejections.rejected(
           Rule.RULE_BUILD_NOT_FOUND, "key", "no build has the key \"" + command.getKey() + "\"");
     }
     Build before = found.get();
-    if (before.getAttempt() != command.getAttempt() || !fits(before, command, time)) {
+    if (before.getAttempt() != command.getAttempt() || !fits(before, command)) {
       return advanced(before, false);
     }
     if (command.hasComplete()) {
-      Outcome missing = AssetStatusChecks.notAvailable(sql, command.getComplete().getAssetId());
+      Outcome missing = AssetStatusChecks.notAvailable(tx.sql, command.getComplete().getAssetId());
       if (missing != null) {
         return missing;
       }
     }
-    Build after = after(before.toBuilder(), command, time);
-    builds.update(after);
-    counters.buildMoved(after.getState());
+    Build after = after(before.toBuilder(), command);
+    tx.builds().update(after);
+    tx.counters().buildMoved(after.getState());
     return advanced(after, true);
   }
 
@@ -112,12 +99,12 @@ final class BuildStepHandler {
     return millis < 0 ? Rejections.invalid(field, millis + " is negative") : null;
   }
 
-  private static boolean fits(Build build, AdvanceBuild command, EntryContext time) {
+  private boolean fits(Build build, AdvanceBuild command) {
     State state = build.getState();
     return switch (command.getStepCase()) {
       case STARTING ->
           state == State.STATE_STARTING
-              || (state == State.STATE_WANTED && time.clockMillis() >= build.getNotBeforeMillis());
+              || (state == State.STATE_WANTED && tx.clockMillis() >= build.getNotBeforeMillis());
       case STARTED -> state == State.STATE_STARTING;
       case PROGRESS -> state == State.STATE_BUILDING;
       case RETRY, COMPLETE -> ASKED.contains(state);
@@ -126,10 +113,10 @@ final class BuildStepHandler {
     };
   }
 
-  private static Build after(Build.Builder build, AdvanceBuild command, EntryContext time) {
-    build.setChangedAt(time.wallSeconds());
+  private Build after(Build.Builder build, AdvanceBuild command) {
+    build.setChangedAt(tx.wallSeconds());
     if (command.getStepCase() != StepCase.PROGRESS) {
-      build.setSinceMillis(time.clockMillis());
+      build.setSinceMillis(tx.clockMillis());
     }
     return switch (command.getStepCase()) {
       case STARTING ->
@@ -152,9 +139,9 @@ final class BuildStepHandler {
               .setPercent(command.getProgress().getPercent())
               .setCurrentStep(command.getProgress().getCurrentStep())
               .build();
-      case RETRY -> retried(build, command.getRetry(), time);
-      case COMPLETE -> BuildHandler.completed(build, command.getComplete().getAssetId(), time);
-      case FAIL -> failed(build, command.getFail(), time);
+      case RETRY -> retried(build, command.getRetry());
+      case COMPLETE -> new BuildHandler(tx).completed(build, command.getComplete().getAssetId());
+      case FAIL -> failed(build, command.getFail());
       case STEP_NOT_SET -> throw new IllegalStateException("the step was not checked");
     };
   }
@@ -163,20 +150,20 @@ final class BuildStepHandler {
    * Returns the build to the WANTED state for another attempt. Keeps builderd's build id, which
    * identifies the abandoned attempt's result if that still arrives.
    */
-  private static Build retried(Build.Builder build, AdvanceBuild.Retry retry, EntryContext time) {
+  private Build retried(Build.Builder build, AdvanceBuild.Retry retry) {
     return build
         .setState(State.STATE_WANTED)
         .setError(retry.getError())
-        .setNotBeforeMillis(time.after(retry.getAfterMillis()))
+        .setNotBeforeMillis(tx.after(retry.getAfterMillis()))
         .build();
   }
 
-  private static Build failed(Build.Builder build, AdvanceBuild.Fail fail, EntryContext time) {
+  private Build failed(Build.Builder build, AdvanceBuild.Fail fail) {
     return build
         .setState(State.STATE_FAILED)
         .setError(fail.getError())
         .setFailures(Math.addExact(build.getFailures(), 1))
-        .setNotBeforeMillis(time.after(fail.getKeepMillis()))
+        .setNotBeforeMillis(tx.after(fail.getKeepMillis()))
         .build();
   }
 

@@ -21,15 +21,13 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.model.ChannelRules;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.watch.v1.Change;
 import java.util.List;
 import java.util.Optional;
@@ -38,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Moves, rolls back and deletes channels. A move can wait until hosts have prefetched its target.
  */
-public final class ChannelHandler {
+public record ChannelHandler(Transaction tx) {
   public static final int CHANNELS_MAX = 1_000;
   private static final int KEEP_DEFAULT = 3;
   private static final int KEEP_MAX = 50;
@@ -126,22 +124,12 @@ public final class ChannelHandler {
                   ChannelHandler::delete)),
           TABLES);
 
-  private final Sql sql;
-  private final ChannelRows rows;
-  private final ChangeCapture changes;
-
-  ChannelHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.rows = new ChannelRows(sql, FormatFeature.CHANNELS.level());
-    this.changes = context.changes();
-  }
-
-  Outcome move(MoveChannel command, EntryContext time) {
+  Outcome move(MoveChannel command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
-    Optional<Channel> before = rows.find(command.getName());
+    Optional<Channel> before = tx.channels().find(command.getName());
     Channel.Builder channel =
         before
             .map(Channel::toBuilder)
@@ -150,12 +138,13 @@ public final class ChannelHandler {
         && command.getExpectedRevision() != channel.getCurrent().getRevision()) {
       return changed(channel, command.getExpectedRevision());
     }
-    if (before.isEmpty() && rows.count() >= CHANNELS_MAX) {
+    if (before.isEmpty() && tx.channels().count() >= CHANNELS_MAX) {
       return tooMany();
     }
-    Optional<Asset.Builder> target = AssetRows.find(sql, rows.resolve(command.getAssetId()));
+    Optional<Asset.Builder> target =
+        AssetRows.find(tx.sql, tx.channels().resolve(command.getAssetId()));
     if (target.isEmpty()) {
-      return rows.notFound("asset_id", command.getAssetId());
+      return tx.channels().notFound("asset_id", command.getAssetId());
     }
     Outcome unfit = unfit(command.getName(), target.get());
     if (unfit != null) {
@@ -164,9 +153,9 @@ public final class ChannelHandler {
     if (command.hasKeep()) {
       channel.setKeep(command.getKeep());
     }
-    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
+    Note note = command.getNote().toBuilder().setCaller(tx.caller()).build();
     if (command.getWarmMillis() == 0) {
-      point(channel.clearWarmHosts(), target.get(), note, time);
+      point(channel.clearWarmHosts(), target.get(), note);
     } else {
       channel.setWarming(
           Warming.newBuilder()
@@ -174,8 +163,8 @@ public final class ChannelHandler {
               .setHosts(command.getWarmHosts())
               .setPercent(command.getWarmPercent())
               .setNote(note)
-              .setAskedAt(time.wallSeconds())
-              .setDeadlineMillis(time.after(command.getWarmMillis())));
+              .setAskedAt(tx.wallSeconds())
+              .setDeadlineMillis(tx.after(command.getWarmMillis())));
     }
     return saved(channel, target.get(), before);
   }
@@ -193,9 +182,9 @@ public final class ChannelHandler {
    */
   @Nullable Outcome refusal(MoveChannel move, Asset asset) {
     String name = move.getName();
-    Optional<Integer> type = rows.type(name);
+    Optional<Integer> type = tx.channels().type(name);
     if (type.isEmpty()) {
-      return rows.count() >= CHANNELS_MAX ? tooMany() : malformed(move);
+      return tx.channels().count() >= CHANNELS_MAX ? tooMany() : malformed(move);
     }
     return type.get() == asset.getTypeValue() ? malformed(move) : unfit(name, asset.toBuilder());
   }
@@ -222,9 +211,9 @@ public final class ChannelHandler {
    * for a root file system never gets a kernel.
    */
   private @Nullable Outcome unfit(String name, Asset.Builder target) {
-    int type = rows.type(name).orElse(target.getTypeValue());
+    int type = tx.channels().type(name).orElse(target.getTypeValue());
     return type == target.getTypeValue()
-        ? AssetStatusChecks.notAvailable(sql, target.getId())
+        ? AssetStatusChecks.notAvailable(tx.sql, target.getId())
         : Rejections.rejected(
             Rule.RULE_WRONG_TARGET,
             "asset_id",
@@ -232,23 +221,20 @@ public final class ChannelHandler {
                 .formatted(target.getId(), target.getType(), name, AssetType.forNumber(type)));
   }
 
-  private static void point(
-      Channel.Builder channel, Asset.Builder target, Note note, EntryContext time) {
+  private void point(Channel.Builder channel, Asset.Builder target, Note note) {
     channel.clearWarming();
     if (!target.getId().equals(channel.getCurrent().getAssetId())) {
       channel.setCurrent(
-          nextMove(channel, target, note, time)
-              .setPreviousRevision(channel.getCurrent().getRevision()));
+          nextMove(channel, target, note).setPreviousRevision(channel.getCurrent().getRevision()));
     }
   }
 
-  private static Move.Builder nextMove(
-      Channel.Builder channel, Asset.Builder target, Note note, EntryContext time) {
+  private Move.Builder nextMove(Channel.Builder channel, Asset.Builder target, Note note) {
     return Move.newBuilder()
         .setRevision(channel.getCurrent().getRevision() + 1)
         .setAssetId(target.getId())
         .setChecksum(target.getChecksum())
-        .setMovedAt(time.wallSeconds())
+        .setMovedAt(tx.wallSeconds())
         .setNote(note);
   }
 
@@ -256,8 +242,8 @@ public final class ChannelHandler {
    * Points a channel at an earlier target. A second rollback goes further back; it does not undo
    * the first.
    */
-  Outcome rollBack(RollBackChannel command, EntryContext time) {
-    Optional<Channel> before = rows.find(command.getName());
+  Outcome rollBack(RollBackChannel command) {
+    Optional<Channel> before = tx.channels().find(command.getName());
     if (before.isEmpty()) {
       return missing(command.getName());
     }
@@ -266,7 +252,7 @@ public final class ChannelHandler {
         && command.getExpectedRevision() != channel.getCurrent().getRevision()) {
       return changed(channel, command.getExpectedRevision());
     }
-    Optional<Move> earlier = rows.rollbackTarget(before.get(), command.getToRevision());
+    Optional<Move> earlier = tx.channels().rollbackTarget(before.get(), command.getToRevision());
     if (earlier.isEmpty()) {
       return wrongRevision(
           "the history of \"%s\" has no %s"
@@ -278,7 +264,7 @@ public final class ChannelHandler {
     }
     Move wanted = earlier.get();
     Optional<Asset.Builder> target =
-        AssetRows.find(sql, wanted.getAssetId())
+        AssetRows.find(tx.sql, wanted.getAssetId())
             .filter(asset -> asset.getChecksum().equals(wanted.getChecksum()))
             .filter(asset -> unfit(command.getName(), asset) == null);
     if (target.isEmpty()) {
@@ -286,19 +272,20 @@ public final class ChannelHandler {
           "the asset \"%s\" of revision %d is deleted, replaced or without its bytes; undelete it, or name another revision"
               .formatted(wanted.getAssetId(), wanted.getRevision()));
     }
-    Note note = command.getNote().toBuilder().setCaller(time.caller()).build();
+    Note note = command.getNote().toBuilder().setCaller(tx.caller()).build();
     channel
         .clearWarming()
         .setCurrent(
-            nextMove(channel, target.get(), note, time)
+            nextMove(channel, target.get(), note)
                 .setRestoredRevision(wanted.getRevision())
                 .setPreviousRevision(wanted.getPreviousRevision()));
     return saved(channel, target.get(), before);
   }
 
-  Outcome endWarming(EndWarming command, EntryContext time) {
+  Outcome endWarming(EndWarming command) {
     Optional<Channel> before =
-        rows.find(command.getName())
+        tx.channels()
+            .find(command.getName())
             .filter(ChannelRules::isWarming)
             .filter(channel -> channel.getWarming().getAssetId().equals(command.getAssetId()))
             .filter(
@@ -308,14 +295,14 @@ public final class ChannelHandler {
           Rule.RULE_CHANGED, "name", "\"" + command.getName() + "\" does not wait for this move");
     }
     Channel.Builder channel = before.get().toBuilder();
-    Asset.Builder target = AssetRows.find(sql, command.getAssetId()).orElseThrow();
+    Asset.Builder target = AssetRows.find(tx.sql, command.getAssetId()).orElseThrow();
     if (!command.getError().isEmpty()) {
       channel.getWarmingBuilder().setError(command.getError());
     } else if (target.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
-      if (time.has(FormatFeature.WARM_HOSTS)) {
+      if (tx.has(FormatFeature.WARM_HOSTS)) {
         channel.setWarmHosts(channel.getWarming().getHosts());
       }
-      point(channel, target, channel.getWarming().getNote(), time);
+      point(channel, target, channel.getWarming().getNote());
     } else {
       channel.getWarmingBuilder().setError("the asset has lost its bytes");
     }
@@ -323,21 +310,23 @@ public final class ChannelHandler {
   }
 
   Outcome delete(DeleteChannel command) {
-    Optional<Channel> channel = rows.find(command.getName());
+    Optional<Channel> channel = tx.channels().find(command.getName());
     if (channel.isEmpty()) {
       return missing(command.getName());
     }
-    rows.delete(command.getName());
-    changes.channel(Change.Action.ACTION_REMOVED, channel.get());
+    tx.channels().delete(command.getName());
+    tx.changes().channel(Change.Action.ACTION_REMOVED, channel.get());
     return DELETED;
   }
 
   private Outcome saved(Channel.Builder changed, Asset.Builder target, Optional<Channel> before) {
     Channel channel = changed.build();
     if (!before.equals(Optional.of(channel))) {
-      rows.save(channel, target.getTypeValue());
-      changes.channel(
-          before.isEmpty() ? Change.Action.ACTION_ADDED : Change.Action.ACTION_CHANGED, channel);
+      tx.channels().save(channel, target.getTypeValue());
+      tx.changes()
+          .channel(
+              before.isEmpty() ? Change.Action.ACTION_ADDED : Change.Action.ACTION_CHANGED,
+              channel);
     }
     return Outcome.newBuilder()
         .setChannelChanged(ChannelChanged.newBuilder().setChannel(channel))

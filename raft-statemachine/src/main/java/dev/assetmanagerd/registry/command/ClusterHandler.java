@@ -16,16 +16,15 @@ import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReplicasChecked;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.audit.AuditTrail;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Tables;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 
 /** Raises the format level, records the members, and sets the limits of the audit trail. */
-final class ClusterHandler {
+record ClusterHandler(Transaction tx) {
   /** The state hash covers only this many recent audit events, or they would dominate its cost. */
   private static final int AUDIT_EVENTS_MAX = 10_000;
 
@@ -128,25 +127,19 @@ final class ClusterHandler {
                   KeepAudit.class,
                   FormatFeature.AUDIT,
                   AuditEventDefinition.noIds(),
-                  (handler, command) -> handler.context.audit().keep(command))),
+                  (handler, command) -> handler.tx.audit().keep(command))),
           TABLES);
-
-  private final HandlerContext context;
-
-  ClusterHandler(HandlerContext context) {
-    this.context = context;
-  }
 
   Outcome record(NoteMember command) {
     if (command.getNodeId().isEmpty()) {
       return Rejections.invalid("node_id", "is empty");
     }
-    boolean added = context.sql().update(ADD, command.getNodeId()) > 0;
+    boolean added = tx.sql.update(ADD, command.getNodeId()) > 0;
     return Outcome.newBuilder().setMemberNoted(MemberNoted.newBuilder().setAdded(added)).build();
   }
 
-  Outcome raise(RaiseFormatLevel command, EntryContext time) {
-    int from = time.formatLevel();
+  Outcome raise(RaiseFormatLevel command) {
+    int from = tx.formatLevel();
     int level = command.getLevel();
     if (level < from) {
       return Rejections.rejected(
@@ -155,12 +148,12 @@ final class ClusterHandler {
           "the registry is at format level %d, which cannot be lowered to %d"
               .formatted(from, level));
     }
-    context.raiseLevel().accept(time, level);
-    if (!time.has(FormatFeature.BLOB_WRITERS) && FormatFeature.BLOB_WRITERS.isIn(level)) {
-      new UidMigration(new VmRows(context.sql(), level, time.clockMillis())).run();
+    tx.raiseLevel(level);
+    Tables raised = new Tables(tx.sql, level, tx.clockMillis());
+    if (!tx.has(FormatFeature.BLOB_WRITERS) && FormatFeature.BLOB_WRITERS.isIn(level)) {
+      new UidMigration(raised).run();
     }
-    new RecoveryRecordRows(context.sql(), level, time.clockMillis())
-        .timestampRecovery(time.wallSeconds());
+    raised.recoveryRecords().timestampRecovery(tx.wallSeconds());
     return Outcome.newBuilder()
         .setFormatLevelRaised(FormatLevelRaised.newBuilder().setFromLevel(from).setLevel(level))
         .build();

@@ -7,7 +7,6 @@ import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
@@ -17,23 +16,20 @@ import org.jspecify.annotations.Nullable;
  *
  * @param <H> its handler
  * @param <C> its message in {@code log.proto}
+ * @param apply must validate before it writes, because a rejection is not rolled back
  */
 public record CommandType<H, C>(
     FieldDescriptor field,
     Class<C> message,
     FormatFeature since,
     AuditEventDefinition<C> audit,
-    Apply<H, C> apply) {
-
-  /**
-   * Applies a command. It must validate before it writes, because a rejection is not rolled back.
-   */
-  interface Apply<H, C> {
-    Outcome to(H handler, C command, EntryContext time);
-  }
+    BiFunction<H, C, Outcome> apply) {
 
   static <H, C> CommandType<H, C> command(
-      Class<C> message, FormatFeature since, AuditEventDefinition<C> audit, Apply<H, C> apply) {
+      Class<C> message,
+      FormatFeature since,
+      AuditEventDefinition<C> audit,
+      BiFunction<H, C, Outcome> apply) {
     FieldDescriptor field =
         Command.getDescriptor().getRealOneofs().get(0).getFields().stream()
             .filter(kind -> kind.getMessageType().getName().equals(message.getSimpleName()))
@@ -41,18 +37,8 @@ public record CommandType<H, C>(
     return new CommandType<>(field, message, since, audit, apply);
   }
 
-  /** Declares a command whose handler does not need the {@link EntryContext}. */
-  static <H, C> CommandType<H, C> command(
-      Class<C> message,
-      FormatFeature since,
-      AuditEventDefinition<C> audit,
-      BiFunction<H, C, Outcome> apply) {
-    return command(
-        message, since, audit, (handler, command, time) -> apply.apply(handler, command));
-  }
-
-  Outcome apply(H handler, Command command, EntryContext time) {
-    return apply.to(handler, message.cast(command.getField(field)), time);
+  Outcome apply(H handler, Command command) {
+    return apply.apply(handler, message.cast(command.getField(field)));
   }
 
   /** Returns the audit event for a command; null if it produces none. */

@@ -15,33 +15,25 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetLastUse;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.ProtectedKernels;
-import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedPathChecksums;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Deletes assets in two steps: first marks them as DELETING, then purges their records. */
-final class DeletionHandler {
+record DeletionHandler(Transaction tx) {
   private static final String EXPIRED_OF_ASSET =
       "SELECT count(*) FROM leases AS l LEFT JOIN sessions AS s ON s.id = l.session_id"
           + " WHERE l.asset_id = ? AND coalesce(l.expires_at, s.expires_at) <= ?";
@@ -69,24 +61,6 @@ final class DeletionHandler {
                   DeletionHandler::purge)),
           List.of(DeletedPathChecksums.TABLE));
 
-  private final Sql sql;
-  private final BlobRows blobs;
-
-  private final QuotaAccounting quotas;
-  private final RegistryCounters counters;
-  private final UndeleteHandler undeletes;
-  private final ChangeCapture changes;
-
-  DeletionHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.undeletes = new UndeleteHandler(context);
-    this.changes = context.changes();
-    this.blobs = new BlobRows(sql);
-
-    this.quotas = new QuotaAccounting(sql);
-    this.counters = context.counters();
-  }
-
   /**
    * Marks assets for deletion, deciding on each separately. Expired leases do not protect an asset,
    * and are ended here.
@@ -95,7 +69,7 @@ final class DeletionHandler {
    * or an upload has reserved it. If that upload fails, the sweep finds the blob. For an asset at
    * an HTTP address, only the record is deleted.
    */
-  Outcome mark(MarkDeleting command, EntryContext time) {
+  Outcome mark(MarkDeleting command) {
     if (command.getUndeleteMillis() < 0) {
       return Rejections.invalid("undelete_millis", command.getUndeleteMillis() + " is negative");
     }
@@ -104,7 +78,7 @@ final class DeletionHandler {
     }
     DeletionMarked.Builder marked =
         DeletionMarked.newBuilder().setKept(command.getUndeleteMillis() > 0);
-    Set<String> kernels = command.getKeepKernels() ? ProtectedKernels.ids(sql) : Set.of();
+    Set<String> kernels = command.getKeepKernels() ? ProtectedKernels.ids(tx.sql) : Set.of();
     for (String id : command.getAssetIdsList()) {
       if (kernels.contains(id)) {
         marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
@@ -113,7 +87,7 @@ final class DeletionHandler {
       // Garbage collection keeps an asset restorable as long as a deleted set that contains it can
       // be undeleted. An explicit deletion does not.
       boolean collected = command.getReason() == MarkDeleting.Reason.REASON_GARBAGE;
-      mark(id, collected ? sparingDeletedSets(id, command, time) : command, time, marked);
+      mark(id, collected ? sparingDeletedSets(id, command) : command, marked);
     }
     return Outcome.newBuilder().setDeletionMarked(marked).build();
   }
@@ -122,19 +96,20 @@ final class DeletionHandler {
    * Removes marked assets and their labels. A condemned blob counts as deleted once its last asset
    * is purged.
    */
-  Outcome purge(PurgeAssets command, EntryContext time) {
+  Outcome purge(PurgeAssets command) {
     AssetsPurged.Builder purged = AssetsPurged.newBuilder();
     for (String id : command.getAssetIdsList()) {
       Optional<Blob> blob =
-          sql.first(
+          tx.sql.first(
               BLOB_OF_DELETING,
               row -> new Blob(row.small(1), row.text(2), row.small(3), row.integer(4)),
               id);
       if (blob.isPresent()) {
-        sql.updateOne(PURGE, id);
-        counters.assetRemoved(
-            blob.get().type(), AssetStatus.ASSET_STATUS_DELETING_VALUE, blob.get().sizeBytes());
-        blobs.gone(blob.get().backend(), blob.get().location(), time);
+        tx.sql.updateOne(PURGE, id);
+        tx.counters()
+            .assetRemoved(
+                blob.get().type(), AssetStatus.ASSET_STATUS_DELETING_VALUE, blob.get().sizeBytes());
+        tx.blobs().gone(blob.get().backend(), blob.get().location());
         purged.addAssetIds(id);
       }
     }
@@ -142,97 +117,92 @@ final class DeletionHandler {
   }
 
   /** Extends the asset's undelete period to cover that of any deleted set that contains it. */
-  private MarkDeleting sparingDeletedSets(String id, MarkDeleting command, EntryContext time) {
-    long needed =
-        time.has(FormatFeature.FILES_OF_DELETED_SETS)
-            ? new DeletedAssetRows(sql, time).neededMillis(id)
-            : 0;
+  private MarkDeleting sparingDeletedSets(String id, MarkDeleting command) {
+    long needed = tx.has(FormatFeature.FILES_OF_DELETED_SETS) ? tx.deleted().neededMillis(id) : 0;
     return needed > command.getUndeleteMillis()
         ? command.toBuilder().setUndeleteMillis(needed).clearPurgeDeleted().build()
         : command;
   }
 
-  private void mark(
-      String id, MarkDeleting command, EntryContext time, DeletionMarked.Builder marked) {
-    Optional<Asset.Builder> found = AssetRows.find(sql, id);
+  private void mark(String id, MarkDeleting command, DeletionMarked.Builder marked) {
+    Optional<Asset.Builder> found = AssetRows.find(tx.sql, id);
     if (found.isEmpty()) {
-      purgeDeleted(id, command, time, marked);
+      purgeDeleted(id, command, marked);
       marked.addRefused(refusal(id, Why.WHY_NOT_FOUND));
       return;
     }
     Asset.Builder asset = found.get();
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_DELETING) {
-      purgeDeleted(id, command, time, marked);
+      purgeDeleted(id, command, marked);
       marked.addRefused(refusal(id, Why.WHY_DELETING));
       return;
     }
-    Optional<String> channel = channelOf(id, command, time);
+    Optional<String> channel = channelOf(id, command);
     if (channel.isPresent()) {
       marked.addRefused(refusal(id, Why.WHY_IN_CHANNEL).setChannel(channel.get()));
       return;
     }
-    SetRows sets = new SetRows(sql, time.formatLevel());
-    List<String> inSets = sets.holders(id, 1);
+    List<String> inSets = tx.sets().holders(id, 1);
     if (!inSets.isEmpty()) {
       marked.addRefused(refusal(id, Why.WHY_IN_SET).setSetId(inSets.get(0)));
       return;
     }
-    SaveRows snapshots = new SaveRows(sql, time);
+    SaveRows snapshots = tx.saves();
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
         ? snapshots.keeper(id).isPresent()
         : snapshots.isHead(id)) {
       marked.addRefused(refusal(id, Why.WHY_KEPT_FOR_VM));
       return;
     }
-    int holding = holding(asset, time);
+    int holding = holding(asset);
     if (holding > 0 && !command.getEndLeases()) {
       marked.addRefused(refusal(id, Why.WHY_LEASED).setLeaseCount(holding));
       return;
     }
-    if (tooYoung(asset, command, time) || (command.getOnlyExpired() && !snapshots.hasExpired(id))) {
+    if (tooYoung(asset, command) || (command.getOnlyExpired() && !snapshots.hasExpired(id))) {
       marked.addRefused(refusal(id, Why.WHY_TOO_YOUNG));
       return;
     }
-    purgeDeleted(id, command, time, marked);
+    purgeDeleted(id, command, marked);
     endLeases(asset);
-    counters.leasesReleased(holding);
-    counters.leasesExpired(asset.getReferenceCount() - holding);
-    sql.updateOne(MARK, id);
-    counters.assetMoved(
-        asset.getTypeValue(),
-        asset.getStatusValue(),
-        AssetStatus.ASSET_STATUS_DELETING_VALUE,
-        asset.getSizeBytes());
-    quotas.gone(asset, time);
-    new DeletedPathChecksums(sql, time.formatLevel()).add(asset);
+    tx.counters().leasesReleased(holding);
+    tx.counters().leasesExpired(asset.getReferenceCount() - holding);
+    tx.sql.updateOne(MARK, id);
+    tx.counters()
+        .assetMoved(
+            asset.getTypeValue(),
+            asset.getStatusValue(),
+            AssetStatus.ASSET_STATUS_DELETING_VALUE,
+            asset.getSizeBytes());
+    tx.quotas().gone(asset);
+    new DeletedPathChecksums(tx.sql, tx.formatLevel()).add(asset);
     if (command.getReason() == MarkDeleting.Reason.REASON_GARBAGE
-        && time.has(FormatFeature.REPEATED_IMPORTS)) {
+        && tx.has(FormatFeature.REPEATED_IMPORTS)) {
       // Allow the asset to be imported again. It may have been idle only because the hosts were
       // still using the single-node daemon that it came from.
-      new ImportRows(sql).forgetAsset(id);
+      tx.imports().forgetAsset(id);
     }
     boolean freed =
         command.getUndeleteMillis() > 0
-            ? keepForUndelete(asset.build(), command, time) && marked.getKept()
-            : new BlobRelease(sql, time).condemnUnlessNeeded(asset);
+            ? keepForUndelete(asset.build(), command) && marked.getKept()
+            : new BlobRelease(tx).condemnUnlessNeeded(asset);
     if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
     SnapshotRecord save = snapshots.find(id).orElse(SnapshotRecord.getDefaultInstance());
-    ErasureRows erasures = new ErasureRows(sql, time);
-    erasures.addFormer(save.getVm(), save.getUid(), asset.getLocation());
+    tx.erasures().addFormer(save.getVm(), save.getUid(), asset.getLocation());
     snapshots.remove(id);
-    for (Asset member : sets.members(asset)) {
-      sets.remove(id, member.getId());
+    for (Asset member : tx.sets().members(asset)) {
+      tx.sets().remove(id, member.getId());
       if (member.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE) {
-        erasures.addFormer(save.getVm(), save.getUid(), member.getLocation());
+        tx.erasures().addFormer(save.getVm(), save.getUid(), member.getLocation());
       }
       if (SetRows.isFile(member)) {
-        markFile(member, command, time, marked);
+        markFile(member, command, marked);
       } else {
         // The member was in use through its set, so its idle time starts now.
-        AssetLastUse.record(sql, member.getId(), time);
+        AssetLastUse.record(tx, member.getId(), tx.wallSeconds());
       }
     }
   }
@@ -241,30 +211,27 @@ final class DeletionHandler {
    * Deletes a file of a deleted set. A file that is still needed is skipped, and not reported as
    * refused.
    */
-  private void markFile(
-      Asset file, MarkDeleting ofSet, EntryContext time, DeletionMarked.Builder marked) {
+  private void markFile(Asset file, MarkDeleting ofSet, DeletionMarked.Builder marked) {
     // First, because countless deleted saves can have the file of a template.
-    if (!new SetRows(sql, time.formatLevel()).holders(file.getId(), 1).isEmpty()) {
+    if (!tx.sets().holders(file.getId(), 1).isEmpty()) {
       return;
     }
     int refused = marked.getRefusedCount();
     mark(
         file.getId(),
-        sparingDeletedSets(file.getId(), ofSet, time).toBuilder()
+        sparingDeletedSets(file.getId(), ofSet).toBuilder()
             .clearMinIdleSeconds()
             .clearEndLeases()
             .clearOnlyExpired()
             .build(),
-        time,
         marked);
     if (marked.getRefusedCount() > refused) {
       marked.removeRefused(refused);
     }
   }
 
-  private void purgeDeleted(
-      String id, MarkDeleting command, EntryContext time, DeletionMarked.Builder marked) {
-    if (command.getPurgeDeleted() && undeletes.purgeAllOf(id, time)) {
+  private void purgeDeleted(String id, MarkDeleting command, DeletionMarked.Builder marked) {
+    if (command.getPurgeDeleted() && new UndeleteHandler(tx).purgeAllOf(id)) {
       marked.setPurged(true);
     }
   }
@@ -273,53 +240,53 @@ final class DeletionHandler {
    * Purges a marked asset at once, but keeps its metadata for undeleting. Returns whether its blob
    * will be deleted when the undelete period ends.
    */
-  private boolean keepForUndelete(Asset asset, MarkDeleting command, EntryContext time) {
-    undeletes.keep(asset, command, time);
-    changes.purging(asset.getId());
-    sql.updateOne(PURGE, asset.getId());
-    counters.assetRemoved(
-        asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
-    return new BlobRelease(sql, time).goesWithDeleted(asset);
+  private boolean keepForUndelete(Asset asset, MarkDeleting command) {
+    new UndeleteHandler(tx).keep(asset, command);
+    tx.changes().purging(asset.getId());
+    tx.sql.updateOne(PURGE, asset.getId());
+    tx.counters()
+        .assetRemoved(
+            asset.getTypeValue(), AssetStatus.ASSET_STATUS_DELETING_VALUE, asset.getSizeBytes());
+    return new BlobRelease(tx).goesWithDeleted(asset);
   }
 
   /**
    * Finds a channel that protects the asset. Former targets are protected only from garbage
    * collection, so that an operator can delete a broken image.
    */
-  private Optional<String> channelOf(String id, MarkDeleting command, EntryContext time) {
-    return new ChannelRows(sql, time.formatLevel())
-        .holders(id).stream()
-            .filter(
-                holder ->
-                    holder.role() != ChannelRows.Role.EARLIER
-                        || command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
-            .map(ChannelRows.Holder::channel)
-            .findFirst();
+  private Optional<String> channelOf(String id, MarkDeleting command) {
+    return tx.channels().holders(id).stream()
+        .filter(
+            holder ->
+                holder.role() != ChannelRows.Role.EARLIER
+                    || command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
+        .map(ChannelRows.Holder::channel)
+        .findFirst();
   }
 
-  private int holding(Asset.Builder asset, EntryContext time) {
+  private int holding(Asset.Builder asset) {
     if (asset.getReferenceCount() == 0) {
       return 0;
     }
-    long expired = sql.integer(EXPIRED_OF_ASSET, asset.getId(), time.clockMillis());
+    long expired = tx.sql.integer(EXPIRED_OF_ASSET, asset.getId(), tx.clockMillis());
     return Math.toIntExact(asset.getReferenceCount() - expired);
   }
 
-  private boolean tooYoung(Asset.Builder asset, MarkDeleting command, EntryContext time) {
+  private boolean tooYoung(Asset.Builder asset, MarkDeleting command) {
     if (command.getMinIdleSeconds() == 0) {
       return false;
     }
-    IdleThreshold idle = IdleThreshold.at(time.wallSeconds(), command.getMinIdleSeconds());
-    if (!time.has(FormatFeature.ASSET_USE)) {
+    IdleThreshold idle = IdleThreshold.at(tx.wallSeconds(), command.getMinIdleSeconds());
+    if (!tx.has(FormatFeature.ASSET_USE)) {
       return asset.getLastAccessedAt() >= idle.lastAccessedBefore();
     }
     // A lease that has expired counts as use until a command ends it.
     return asset.getReferenceCount() > 0
-        || !AssetLastUse.isIdle(sql, asset.getId(), idle, time.clockMillis());
+        || !AssetLastUse.isIdle(tx.sql, asset.getId(), idle, tx.clockMillis());
   }
 
   private void endLeases(Asset.Builder asset) {
-    int ended = asset.getReferenceCount() == 0 ? 0 : sql.update(END_LEASES, asset.getId());
+    int ended = asset.getReferenceCount() == 0 ? 0 : tx.sql.update(END_LEASES, asset.getId());
     if (ended != asset.getReferenceCount()) {
       throw new RegistryException(
           "the registry is inconsistent: asset %s has a lease count of %d, but %d leases were found"

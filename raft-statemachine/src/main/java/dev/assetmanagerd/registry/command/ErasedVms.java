@@ -3,26 +3,20 @@ package dev.assetmanagerd.registry.command;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.legacy.LegacyErasureRows;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.sql.ReadContext;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.blob.BlobWriters;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Tables;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /** Says whether a VM was erased, by the rules of the registry's format level. */
-public record ErasedVms(ReadContext context) {
+public record ErasedVms(Tables tables) {
   /** A recovery repeats erasures in any order, so the last one of a name need not be the latest. */
   public static final int ERASURES_OF_NAME = 16;
-
-  ErasedVms(Sql sql, EntryContext time) {
-    this(new ReadContext(sql, time.formatLevel(), time.clockMillis()));
-  }
 
   /** Whether a recovery record belongs to an erased VM. */
   public boolean covers(VmNote record) {
@@ -31,7 +25,7 @@ public record ErasedVms(ReadContext context) {
 
   boolean isErased(String name, VmRecord vm) {
     return hasUids()
-        ? vms().uids().isErased(name, VmRows.uid(name, vm))
+        ? tables.vms().uids().isErased(name, VmRows.uid(name, vm))
             || (!vm.getWritesRecorded() && older().coversWithoutUid(name, vm))
         : older().isErased(name, vm);
   }
@@ -39,7 +33,7 @@ public record ErasedVms(ReadContext context) {
   /** A warning if a VM has survived a late erasure, as it could below format level 11. */
   public Optional<String> survival(String name) {
     // A VM that was created at level 11 is spared the search through all erasures of its name.
-    return vms().get(name).getWritesRecorded() ? Optional.empty() : older().survival(name);
+    return tables.vms().get(name).getWritesRecorded() ? Optional.empty() : older().survival(name);
   }
 
   /**
@@ -50,11 +44,10 @@ public record ErasedVms(ReadContext context) {
     if (!hasUids()) {
       return List.of();
     }
-    BlobWriters writers =
-        new BlobWriters(context.sql(), context.formatLevel(), context.clockMillis());
+    BlobWriters writers = tables.writers();
     List<String> blobs = new ArrayList<>(writers.writtenBy(name, uid));
-    if (!vms().hasRecordedWrites(name, uid)) {
-      erasures().former(name, uid).stream()
+    if (!tables.vms().hasRecordedWrites(name, uid)) {
+      tables.erasures().former(name, uid).stream()
           .filter(location -> uid.isEmpty() || writers.of(location).isEmpty())
           .forEach(blobs::add);
     }
@@ -71,19 +64,11 @@ public record ErasedVms(ReadContext context) {
     return blobs;
   }
 
-  private VmRows vms() {
-    return new VmRows(context.sql(), context.formatLevel(), context.clockMillis());
-  }
-
-  private ErasureRows erasures() {
-    return new ErasureRows(context.sql(), context.formatLevel(), context.clockMillis());
-  }
-
   private boolean hasUids() {
-    return FormatFeature.BLOB_WRITERS.isIn(context.formatLevel());
+    return tables.has(FormatFeature.BLOB_WRITERS);
   }
 
   private LegacyErasureRows older() {
-    return new LegacyErasureRows(erasures());
+    return new LegacyErasureRows(tables.erasures());
   }
 }

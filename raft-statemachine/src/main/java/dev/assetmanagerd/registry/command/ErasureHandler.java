@@ -12,19 +12,16 @@ import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.legacy.LegacyErasureRows;
 import dev.assetmanagerd.registry.legacy.LegacyErasures;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.blob.BlobHolders;
 import dev.assetmanagerd.registry.table.blob.BlobWriters;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
-import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.registry.table.vm.VmUidRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
 import java.util.Optional;
@@ -35,7 +32,7 @@ import java.util.TreeSet;
  * Erases VMs. Their blobs are deleted regardless of backups and undelete periods, unless another
  * asset has them. {@link ErasureSteps} has the rules for saves and blobs.
  */
-final class ErasureHandler {
+record ErasureHandler(Transaction tx) {
   static final RegistryFeature<ErasureHandler> FEATURE =
       new RegistryFeature<>(
           ErasureHandler::new,
@@ -63,19 +60,8 @@ final class ErasureHandler {
   /** A name can have had any number of VMs. */
   private static final int UIDS_PER_COMMAND = 64;
 
-  private final Sql sql;
-  private final VmHandler vmHandler;
-  private final ForcedDeletions deletions;
-
-  ErasureHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.vmHandler = new VmHandler(context);
-    this.deletions =
-        new ForcedDeletions(sql, new DeletionHandler(context), new UndeleteHandler(context));
-  }
-
-  private Outcome erase(EraseVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome erase(EraseVm command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     if (command.getBackendValue() <= 0) {
       return Rejections.invalid("backend", "the blobs have no storage backend");
@@ -83,18 +69,18 @@ final class ErasureHandler {
     if (vms.find(name).isEmpty()) {
       return VmHandler.unknown(name);
     }
-    if (new StoreRows(sql, time).state().hasRunning()) {
+    if (tx.store().state().hasRunning()) {
       return Rejections.rejected(
           Rule.RULE_STORE_MOVE,
           "erase",
           "the store is being moved, and would keep copies; finish or abort the move");
     }
     if (!command.getAfterUid().isEmpty()) {
-      return eraseMore(vms, command, time);
+      return eraseMore(vms, command);
     }
     Optional<VmUidRows.Known> earlier = vms.earlier(name, command.getUid());
     if (earlier.isPresent()) {
-      store(eraseEarlier(vms, earlier.get(), command.getBackendValue(), time), time);
+      store(eraseEarlier(vms, earlier.get(), command.getBackendValue()));
       return VmHandler.about(earlier.get().record(), VmHandler.changed(List.of()));
     }
     Outcome replaced = VmHandler.replaced(vms, name, command.getUid());
@@ -104,8 +90,8 @@ final class ErasureHandler {
     Outcome outcome = VmHandler.about(vms, name, VmHandler.changed(List.of()));
     if (vms.live(name).isPresent()) {
       outcome =
-          vmHandler.remove(
-              RemoveVm.newBuilder().setName(name).setForce(command.getForce()).build(), time);
+          new VmHandler(tx)
+              .remove(RemoveVm.newBuilder().setName(name).setForce(command.getForce()).build());
     } else if (!vms.get(name).getDeleted()) {
       vms.delete(name);
     }
@@ -114,25 +100,25 @@ final class ErasureHandler {
     }
     vms.recoveryRecords().changed(name); // so that the store gets a list for each erasure
     int backend = command.getBackendValue();
-    if (!time.has(FormatFeature.BLOB_WRITERS)) {
-      store(new LegacyErasures(sql, deletions).eraseBlobs(vms, name, backend, time), time);
+    if (!tx.has(FormatFeature.BLOB_WRITERS)) {
+      store(new LegacyErasures(tx, new ForcedDeletions(tx)).eraseBlobs(vms, name, backend));
       return outcome;
     }
     List<String> page = vms.uids().toErase(name, "", UIDS_PER_COMMAND);
     Set<String> uids = new TreeSet<>(page);
     uids.add(vms.uid(name));
     Erasure.Builder erasure =
-        about(name, vms.get(name)).addAllUids(uids).setErasedAt(time.wallSeconds());
-    new ErasureSteps(sql, deletions, backend, time).erase(erasure, true);
-    store(erasure, time);
+        about(name, vms.get(name)).addAllUids(uids).setErasedAt(tx.wallSeconds());
+    new ErasureSteps(tx, backend).erase(erasure, true);
+    store(erasure);
     return continuedAfter(page, outcome);
   }
 
   /** Erases the next earlier VMs of a name. Spares those that have taken the name meanwhile. */
-  private Outcome eraseMore(VmRows vms, EraseVm command, EntryContext time) {
+  private Outcome eraseMore(VmRows vms, EraseVm command) {
     String name = command.getName();
     String uid = command.getUid();
-    Optional<Erasure> begun = new ErasureRows(sql, time).lastOf(name, uid);
+    Optional<Erasure> begun = tx.erasures().lastOf(name, uid);
     if (uid.isEmpty() || begun.isEmpty()) {
       return Rejections.invalid("after_uid", "no erasure of the uid \"" + uid + "\" has begun");
     }
@@ -157,9 +143,8 @@ final class ErasureHandler {
             .clearUids()
             .addAllUids(uids);
     vms.recoveryRecords().changed(name);
-    new ErasureSteps(sql, deletions, command.getBackendValue(), time)
-        .eraseMore(erasure, begun.get());
-    store(erasure, time);
+    new ErasureSteps(tx, command.getBackendValue()).eraseMore(erasure, begun.get());
+    store(erasure);
     return continuedAfter(page, VmHandler.changed(List.of()));
   }
 
@@ -171,8 +156,7 @@ final class ErasureHandler {
     return continued.build();
   }
 
-  private Erasure.Builder eraseEarlier(
-      VmRows vms, VmUidRows.Known vm, int backend, EntryContext time) {
+  private Erasure.Builder eraseEarlier(VmRows vms, VmUidRows.Known vm, int backend) {
     VmRecord successor = vms.get(vm.name());
     vms.recoveryRecords().changed(vm.name());
     // Agents tell the two VMs apart by their revisions.
@@ -183,8 +167,8 @@ final class ErasureHandler {
             .addUids(vm.uid())
             .setRevision(Math.max(0, revision))
             .setSuccessorCreatedAt(successor.getCreatedAt())
-            .setErasedAt(time.wallSeconds());
-    new ErasureSteps(sql, deletions, backend, time).erase(erasure, false);
+            .setErasedAt(tx.wallSeconds());
+    new ErasureSteps(tx, backend).erase(erasure, false);
     return erasure;
   }
 
@@ -197,30 +181,30 @@ final class ErasureHandler {
         .addAllHosts(deleted.getFormerOwnersList());
   }
 
-  private void store(Erasure.Builder erasure, EntryContext time) {
-    new ErasureRows(sql, time).add(erasure, time.wallSeconds());
+  private void store(Erasure.Builder erasure) {
+    tx.erasures().add(erasure, tx.wallSeconds());
   }
 
-  private Outcome recover(RecoverErasure command, EntryContext time) {
+  private Outcome recover(RecoverErasure command) {
     Erasure erasure = command.getErasure();
     int backend = command.getBackendValue();
     if (backend <= 0 || erasure.getName().isEmpty() || erasure.getLocationsList().contains("")) {
       return Rejections.invalid(
           "erasure", "needs a name, a storage backend, and no empty location");
     }
-    if (time.has(FormatFeature.BLOB_WRITERS)) {
-      repeat(erasure, backend, time);
+    if (tx.has(FormatFeature.BLOB_WRITERS)) {
+      repeat(erasure, backend);
     } else {
-      new LegacyErasures(sql, deletions).recover(erasure, backend, time);
+      new LegacyErasures(tx, new ForcedDeletions(tx)).recover(erasure, backend);
     }
     return VmHandler.changed(List.of());
   }
 
   /** Repeats an erasure from the store. It wins even if its VM has been saved again since. */
-  private void repeat(Erasure erasure, int backend, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private void repeat(Erasure erasure, int backend) {
+    VmRows vms = tx.vms();
     String name = erasure.getName();
-    beginHold(vms.recoveryRecords(), time);
+    beginHold(vms.recoveryRecords());
     VmRecord vm = vms.get(name);
     String uid = vms.uid(name);
     Set<String> uids = ErasureRows.uids(erasure);
@@ -238,8 +222,8 @@ final class ErasureHandler {
               .setRevision(erasure.getRevision())
               .setDeletedRevision(erasure.getRevision()));
     }
-    new ErasureSteps(sql, deletions, backend, time).repeat(erasure, uids);
-    store(erasure.toBuilder(), time);
+    new ErasureSteps(tx, backend).repeat(erasure, uids);
+    store(erasure.toBuilder());
     // Hosts recognise the VM's saves by revisions and claims, which the erasure may not have known.
     if (present
         && (vms.revision(name) > erasure.getRevision()
@@ -248,19 +232,18 @@ final class ErasureHandler {
           about(name, vms.get(name))
               .addUids(uid)
               .setErasedAt(erasure.getErasedAt())
-              .setSuccessorCreatedAt(erasure.getSuccessorCreatedAt()),
-          time);
+              .setSuccessorCreatedAt(erasure.getSuccessorCreatedAt()));
     }
   }
 
   /** A registry that lacks an erasure is outdated. */
-  private void beginHold(RecoveryRecordRows records, EntryContext time) {
+  private void beginHold(RecoveryRecordRows records) {
     StoreOwner owner = records.owner().orElse(StoreOwner.getDefaultInstance());
     // A running recovery has a hold, and would take a change for another cluster's takeover.
     if (!owner.getRecovering() || !owner.getKeepsOrphans()) {
       records.setOwner(owner.toBuilder().setKeepsOrphans(true).clearRecoveredAt().build());
-      records.timestampRecovery(time.wallSeconds());
+      records.timestampRecovery(tx.wallSeconds());
     }
-    new BlobHolders(sql, time).raiseHold();
+    tx.holders().raiseHold();
   }
 }

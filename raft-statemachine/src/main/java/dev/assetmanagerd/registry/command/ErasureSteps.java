@@ -2,19 +2,11 @@ package dev.assetmanagerd.registry.command;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.registry.model.EntryContext;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.BlobHolders;
 import dev.assetmanagerd.registry.table.blob.BlobHolders.Holder;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
-import dev.assetmanagerd.registry.table.blob.BlobWriters;
-import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.HashSet;
 import java.util.List;
@@ -29,7 +21,7 @@ import java.util.stream.Stream;
  *
  * @param backend of the store in use
  */
-record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContext time) {
+record ErasureSteps(Transaction tx, int backend) {
   /** How long a host may use a presigned upload request. */
   private static final long UPLOAD_MILLIS = 600_000;
 
@@ -40,11 +32,13 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
    */
   void erase(Erasure.Builder erasure, boolean wholeName) {
     String name = erasure.getName();
-    Optional<Erasure> last = erasures().lastOf(name, erasure.getUid());
+    Optional<Erasure> last = tx.erasures().lastOf(name, erasure.getUid());
     Set<String> own = new HashSet<>();
     for (Erasure before :
-        wholeName ? erasures().lastOf(name, ErasedVms.ERASURES_OF_NAME) : last.stream().toList()) {
-      own.addAll(new ErasedVms(sql, time).leftBy(before));
+        wholeName
+            ? tx.erasures().lastOf(name, ErasedVms.ERASURES_OF_NAME)
+            : last.stream().toList()) {
+      own.addAll(new ErasedVms(tx).leftBy(before));
     }
     Set<String> locations = new TreeSet<>(own);
     // Erasing again also removes blobs that have reappeared in the store.
@@ -70,35 +64,34 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
     }
     for (String uid : uids) {
       locations.addAll(used(name, uid));
-      own.addAll(new ErasedVms(sql, time).guestBlobs(name, uid));
+      own.addAll(new ErasedVms(tx).guestBlobs(name, uid));
     }
     for (String location : locations) {
       Set<Holder> holders = holdersWithoutLooseFiles(location);
       if (!BlobHolders.includeAnAsset(holders)) {
         release(location, holders, erasure);
-      } else if (own.contains(location) && !holders().isManifest(location)) {
+      } else if (own.contains(location) && !tx.holders().isManifest(location)) {
         erasure.addKeptLocations(location);
-        erasures().addFormer(name, "", location); // for the next erasure of the name
+        tx.erasures().addFormer(name, "", location); // for the next erasure of the name
       }
     }
   }
 
   private void release(String location, Set<Holder> holders, Erasure.Builder erasure) {
-    BlobRows blobs = new BlobRows(sql);
-    new BlobsKeptForBackups(sql).giveUp(location);
+    tx.keptBlobs().giveUp(location);
     // No lost upload can have what a VM has written. Anything else may be shared with one.
     if (holders.contains(Holder.HOLD)
         && !hasErasedWriter(location)
-        && !blobs.condemned(backend, location)) {
+        && !tx.blobs().condemned(backend, location)) {
       erasure.addSparedLocations(location);
       return;
     }
     // The upload that has reserved the blob must restart.
-    sql.update("DELETE FROM blob_reservations WHERE location = ?", location);
-    blobs.condemn(backend, location);
+    tx.sql.update("DELETE FROM blob_reservations WHERE location = ?", location);
+    tx.blobs().condemn(backend, location);
     erasure.addLocations(location);
     boolean reserved = holders.contains(Holder.UPLOAD);
-    if (reserved || writers().wasReservedWithin(UPLOAD_MILLIS, location)) {
+    if (reserved || tx.writers().wasReservedWithin(UPLOAD_MILLIS, location)) {
       erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
     }
   }
@@ -111,28 +104,26 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
     String name = erasure.getName();
     Set<String> listed = new TreeSet<>(ErasureRows.released(erasure));
     endSaves(name, uids);
-    erasure.getKeptLocationsList().forEach(location -> erasures().addFormer(name, "", location));
+    erasure.getKeptLocationsList().forEach(location -> tx.erasures().addFormer(name, "", location));
     // Saves from below level 11 have the uid that their name had when each registry was upgraded.
-    purge(deleted().numbersOfSaves(name, listed));
-    SaveRows saves = vms().snapshots();
-    deletions.delete(
-        saves.of(name).stream()
-            .filter(id -> saves.hasExpired(id) && listed.contains(asset(id).getLocation()))
-            .toList(),
-        time);
+    purge(tx.deleted().numbersOfSaves(name, listed));
+    new ForcedDeletions(tx)
+        .delete(
+            tx.saves().of(name).stream()
+                .filter(id -> tx.saves().hasExpired(id) && listed.contains(asset(id).getLocation()))
+                .toList());
     Set<String> locations = new TreeSet<>(listed);
     uids.forEach(uid -> locations.addAll(used(name, uid)));
-    BlobsKeptForBackups backups = new BlobsKeptForBackups(sql);
     for (String location : locations) {
       Set<Holder> holders = holdersWithoutLooseFiles(location);
       if (listed.contains(location) || hasErasedWriter(location)) {
         if (!BlobHolders.includeAnAsset(holders)) {
-          backups.giveUp(location);
+          tx.keptBlobs().giveUp(location);
         } else if (listed.contains(location)) {
           // The erasure of the asset that still has the blob may follow, or its deletion.
-          backups.giveUp(location);
-          backups.recordUnlisted(location);
-          erasures().addFormer(name, "", location);
+          tx.keptBlobs().giveUp(location);
+          tx.keptBlobs().recordUnlisted(location);
+          tx.erasures().addFormer(name, "", location);
         }
       }
     }
@@ -140,34 +131,35 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
 
   /** Marks VMs as erased, and ends their saves. A save stays if a channel points to it. */
   private void endSaves(String name, Set<String> uids) {
-    SaveRows saves = vms().snapshots();
-    long number = erasures().nextNumber(time.wallSeconds());
+    long number = tx.erasures().nextNumber(tx.wallSeconds());
     for (String uid : uids) {
-      vms().uids().markErased(name, uid, number);
-      purge(deleted().numbersOfSaves(name, uid, Integer.MAX_VALUE));
+      tx.vms().uids().markErased(name, uid, number);
+      purge(tx.deleted().numbersOfSaves(name, uid, Integer.MAX_VALUE));
     }
     // After a merge of two histories, an earlier VM's save can be the head of the present one.
-    Optional<String> head = saves.newest(name);
+    Optional<String> head = tx.saves().newest(name);
     for (String uid : uids) {
-      deletions.delete(
-          saves.of(name, uid).stream().filter(id -> !head.equals(Optional.of(id))).toList(), time);
-      for (String id : saves.of(name, uid)) {
-        new SetRows(sql, time.formatLevel())
-            .members(asset(id)).stream()
-                .filter(ErasureSteps::isSecret)
-                .forEach(file -> erasures().addFormer(name, uid, file.getLocation()));
+      new ForcedDeletions(tx)
+          .delete(
+              tx.saves().of(name, uid).stream()
+                  .filter(id -> !head.equals(Optional.of(id)))
+                  .toList());
+      for (String id : tx.saves().of(name, uid)) {
+        tx.sets().members(asset(id)).stream()
+            .filter(ErasureSteps::isSecret)
+            .forEach(file -> tx.erasures().addFormer(name, uid, file.getLocation()));
       }
     }
   }
 
   private void purge(List<Long> numbers) {
-    numbers.forEach(number -> deletions.purge(deleted().get(number), time));
+    numbers.forEach(number -> new ForcedDeletions(tx).purge(tx.deleted().get(number)));
   }
 
   /** The blobs that a VM without saves has written or used. */
   private List<String> used(String name, String uid) {
     return Stream.concat(
-            erasures().former(name, uid).stream(), writers().writtenBy(name, uid).stream())
+            tx.erasures().former(name, uid).stream(), tx.writers().writtenBy(name, uid).stream())
         .toList();
   }
 
@@ -175,22 +167,22 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
    * First deletes the files of saves that are in no set, which a lease or an undelete period keeps.
    */
   private Set<Holder> holdersWithoutLooseFiles(String location) {
-    if (!holders().isManifest(location) && !isCommon(location)) {
-      deletions.delete(
-          sql.list(
-              "SELECT id FROM assets AS a INDEXED BY assets_by_location WHERE location = ? AND type = 7 AND status <> 3"
-                  + " AND NOT EXISTS (SELECT 1 FROM deleted_members WHERE asset_id = a.id) ORDER BY +id",
-              row -> row.text(1),
-              location),
-          time);
-      for (DeletedAssetRows.Deletion file : deleted().filesAt(location)) {
+    if (!tx.holders().isManifest(location) && !isCommon(location)) {
+      new ForcedDeletions(tx)
+          .delete(
+              tx.sql.list(
+                  "SELECT id FROM assets AS a INDEXED BY assets_by_location WHERE location = ? AND type = 7 AND status <> 3"
+                      + " AND NOT EXISTS (SELECT 1 FROM deleted_members WHERE asset_id = a.id) ORDER BY +id",
+                  row -> row.text(1),
+                  location));
+      for (DeletedAssetRows.Deletion file : tx.deleted().filesAt(location)) {
         Asset asset = file.record().getAsset();
-        if (isSecret(asset) && !deleted().isInDeletedSet(asset.getId())) {
-          deletions.purge(file, time);
+        if (isSecret(asset) && !tx.deleted().isInDeletedSet(asset.getId())) {
+          new ForcedDeletions(tx).purge(file);
         }
       }
     }
-    return holders().of(backend, location);
+    return tx.holders().of(backend, location);
   }
 
   /**
@@ -198,8 +190,9 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
    * stays anyway, and holds nothing that belongs to the erased VM alone.
    */
   private boolean isCommon(String location) {
-    return writers().of(location).isEmpty()
-        && sql.first(
+    return tx.writers().of(location).isEmpty()
+        && tx.sql
+            .first(
                 """
                 SELECT 1 FROM assets AS a INDEXED BY assets_by_location
                 WHERE location = ?1 AND EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id LIMIT 1)
@@ -213,9 +206,9 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
   }
 
   private boolean hasErasedWriter(String location) {
-    return writers()
+    return tx.writers()
         .of(location)
-        .filter(writer -> vms().uids().isErased(writer.getVm(), writer.getUid()))
+        .filter(writer -> tx.vms().uids().isErased(writer.getVm(), writer.getUid()))
         .isPresent();
   }
 
@@ -224,26 +217,6 @@ record ErasureSteps(Sql sql, ForcedDeletions deletions, int backend, EntryContex
   }
 
   private Asset asset(String id) {
-    return AssetRows.find(sql, id).orElseThrow().build();
-  }
-
-  private VmRows vms() {
-    return new VmRows(sql, time);
-  }
-
-  private ErasureRows erasures() {
-    return new ErasureRows(sql, time);
-  }
-
-  private DeletedAssetRows deleted() {
-    return new DeletedAssetRows(sql, time);
-  }
-
-  private BlobWriters writers() {
-    return new BlobWriters(sql, time);
-  }
-
-  private BlobHolders holders() {
-    return new BlobHolders(sql, time);
+    return tx.asset(id).orElseThrow();
   }
 }

@@ -14,12 +14,11 @@ import dev.assetmanagerd.log.v1.Imported;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
-import dev.assetmanagerd.registry.table.lease.LeaseWriter;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * after the items before it were imported. Items that are in the registry afterwards are remembered
  * as imported.
  */
-final class ImportHandler {
+record ImportHandler(Transaction tx) {
 
   /**
    * The record of imported items keeps later imports from bringing back deleted ones. Only a
@@ -78,21 +77,7 @@ final class ImportHandler {
                   ImportHandler::importLeases)),
           TABLES);
 
-  private final ImportRules rules;
-  private final ImportRows imports;
-  private final AssetHandler assets;
-  private final LeaseWriter leases;
-  private final LeaseHostRows hosts;
-
-  ImportHandler(HandlerContext context) {
-    this.rules = new ImportRules(context.sql());
-    this.imports = new ImportRows(context.sql());
-    this.hosts = new LeaseHostRows(context.sql());
-    this.assets = new AssetHandler(context);
-    this.leases = new LeaseWriter(context.sql(), context.counters());
-  }
-
-  Outcome importAssets(ImportAssets command, EntryContext time) {
+  Outcome importAssets(ImportAssets command) {
     Imported.Builder imported = Imported.newBuilder();
     for (ImportAssets.Item item : command.getItemsList()) {
       if (!item.hasAsset()) {
@@ -100,9 +85,9 @@ final class ImportHandler {
         continue;
       }
       Asset asset = item.getAsset();
-      ImportResult result = rules.ofAsset(item, time.clockMillis(), time.formatLevel());
+      ImportResult result = new ImportRules(tx).ofAsset(item);
       if (result.getVerdict() == Verdict.VERDICT_IMPORTED) {
-        assets.add(stamped(asset, item.getInUse(), time), time);
+        new AssetHandler(tx).add(stamped(asset, item.getInUse()));
       }
       remember(ImportRows.ASSET, asset.getId(), result);
       imported.addResults(result);
@@ -111,22 +96,22 @@ final class ImportHandler {
   }
 
   /** The asset with missing times filled in, and a status that the cluster supports. */
-  private static Asset stamped(Asset asset, boolean inUse, EntryContext time) {
+  private Asset stamped(Asset asset, boolean inUse) {
     Asset.Builder stamped = asset.toBuilder().setReferenceCount(0);
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
       stamped.setStatus(AssetStatus.ASSET_STATUS_AVAILABLE);
     }
     if (asset.getCreatedAt() == 0) {
-      stamped.setCreatedAt(time.wallSeconds());
+      stamped.setCreatedAt(tx.wallSeconds());
     }
     if (inUse || asset.getLastAccessedAt() == 0) {
-      stamped.setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()));
+      stamped.setLastAccessedAt(Math.max(asset.getLastAccessedAt(), tx.wallSeconds()));
     }
     return stamped.build();
   }
 
   /** Imports leases. This does not count as a use of their assets, because the leases are old. */
-  Outcome importLeases(ImportLeases command, EntryContext time) {
+  Outcome importLeases(ImportLeases command) {
     Imported.Builder imported = Imported.newBuilder();
     for (ImportLeases.Item item : command.getItemsList()) {
       if (!item.hasLease()) {
@@ -134,10 +119,10 @@ final class ImportHandler {
         continue;
       }
       ImportedLease lease = item.getLease();
-      ImportResult result = rules.ofLease(lease, time.clockMillis(), id -> false);
+      ImportResult result = new ImportRules(tx).ofLease(lease, id -> false);
       if (result.getVerdict() == Verdict.VERDICT_IMPORTED) {
-        leases.restore(lease, time);
-        hosts.recordImported(lease.getId(), time);
+        tx.leases().restore(lease);
+        new LeaseHostRows(tx.sql).recordImported(lease.getId(), tx.formatLevel());
       }
       remember(ImportRows.LEASE, lease.getId(), result);
       imported.addResults(result);
@@ -148,7 +133,7 @@ final class ImportHandler {
   private void remember(int kind, String id, ImportResult result) {
     if (result.getVerdict() == Verdict.VERDICT_IMPORTED
         || result.getVerdict() == Verdict.VERDICT_UNCHANGED) {
-      imports.remember(kind, id);
+      tx.imports().remember(kind, id);
     }
   }
 

@@ -9,14 +9,12 @@ import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.registry.table.lease.LeaseRow;
 import dev.assetmanagerd.registry.table.lease.LeaseWriter;
+import dev.assetmanagerd.registry.transaction.Tables;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -24,36 +22,24 @@ import java.util.function.Predicate;
  * Decides whether to import each asset and lease of a single-node daemon. It writes nothing, so dry
  * runs use the same rules.
  */
-final class ImportRules {
+record ImportRules(Tables tables) {
 
   private static final ImportResult IMPORTED =
       ImportResult.newBuilder().setVerdict(Verdict.VERDICT_IMPORTED).build();
   private static final ImportResult UNCHANGED =
       ImportResult.newBuilder().setVerdict(Verdict.VERDICT_UNCHANGED).build();
 
-  private final Sql sql;
-  private final BlobRows blobs;
-  private final LeaseWriter leases;
-  private final ImportRows imports;
-
-  ImportRules(Sql sql) {
-    this.sql = sql;
-    this.blobs = new BlobRows(sql);
-    this.leases = new LeaseWriter(sql, new RegistryCounters());
-    this.imports = new ImportRows(sql);
-  }
-
-  ImportResult ofAsset(ImportAssets.Item item, long clockMillis, int formatLevel) {
+  ImportResult ofAsset(ImportAssets.Item item) {
     Asset asset = item.getAsset();
     Outcome malformed = AssetFields.malformed(asset, FormatFeature.IMPORTS.level());
     if (malformed != null) {
       return skipped(Reason.REASON_INVALID, malformed.getRejection().getMessage());
     }
-    Optional<Asset> holder = AssetRows.find(sql, asset.getId()).map(Asset.Builder::build);
+    Optional<Asset> holder = tables.asset(asset.getId());
     if (holder.isPresent()) {
-      return idTaken(holder.get(), LabelRows.comparable(sql, asset, holder.get(), formatLevel));
+      return idTaken(holder.get(), LabelRows.comparable(tables, asset, holder.get()));
     }
-    if (imports.remembered(ImportRows.ASSET, asset.getId())) {
+    if (tables.imports().remembered(ImportRows.ASSET, asset.getId())) {
       return leftOut("the asset was imported before, and deleted in the cluster since");
     }
     if (item.getUnverified()) {
@@ -64,9 +50,9 @@ final class ImportRules {
     // Newer format levels accept the location of a deleted blob, because the file may have been
     // copied into the store again. The node checks the file once more after the import, in case it
     // was deleted in between.
-    if (FormatFeature.REPEATED_IMPORTS.isIn(formatLevel)
-        ? blobs.condemned(asset.getBackendValue(), asset.getLocation())
-        : blobs.tombstone(asset.getBackendValue(), asset.getLocation(), clockMillis)) {
+    if (tables.has(FormatFeature.REPEATED_IMPORTS)
+        ? tables.blobs().condemned(asset.getBackendValue(), asset.getLocation())
+        : tables.blobs().tombstone(asset.getBackendValue(), asset.getLocation())) {
       return skipped(
           Reason.REASON_BEING_DELETED,
           "the cluster is deleting, or has deleted within 30 days, what was at \""
@@ -103,23 +89,23 @@ final class ImportRules {
   /**
    * @param planned ids of assets that a dry run treats as AVAILABLE
    */
-  ImportResult ofLease(ImportedLease lease, long clockMillis, Predicate<String> planned) {
-    String malformed = malformed(lease, clockMillis);
+  ImportResult ofLease(ImportedLease lease, Predicate<String> planned) {
+    String malformed = malformed(lease, tables.clockMillis());
     if (!malformed.isEmpty()) {
       return skipped(Reason.REASON_INVALID, malformed);
     }
-    Optional<LeaseRow> holder = LeaseRow.find(sql, lease.getId());
+    Optional<LeaseRow> holder = LeaseRow.find(tables.sql, lease.getId());
     if (holder.isPresent()) {
       return isSame(holder.get(), lease)
           ? UNCHANGED
           : skipped(
               Reason.REASON_CONFLICT, "the id is taken by a lease of another asset or holder");
     }
-    if (imports.remembered(ImportRows.LEASE, lease.getId())
-        || leases.released(lease.getId(), clockMillis).isPresent()) {
+    if (tables.imports().remembered(ImportRows.LEASE, lease.getId())
+        || LeaseWriter.released(tables.sql, lease.getId(), tables.clockMillis()).isPresent()) {
       return leftOut("the lease was in the cluster before, and has ended there since");
     }
-    Optional<Asset.Builder> asset = AssetRows.find(sql, lease.getAssetId());
+    Optional<Asset.Builder> asset = AssetRows.find(tables.sql, lease.getAssetId());
     if (asset.isEmpty()) {
       return planned.test(lease.getAssetId())
           ? IMPORTED

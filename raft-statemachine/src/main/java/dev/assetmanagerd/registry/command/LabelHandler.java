@@ -10,19 +10,15 @@ import dev.assetmanagerd.log.v1.LabelsChanged;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.quota.QuotaAccounting.Relabelled;
 import dev.assetmanagerd.registry.table.search.AssetListing;
 import dev.assetmanagerd.registry.table.search.SearchIndex;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +29,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the labels of several assets at once. */
-public final class LabelHandler {
+public record LabelHandler(Transaction tx) {
 
   /** The table that counts each asset's label changes. An asset without a row has revision 0. */
   private static final List<TableDefinition> TABLES =
@@ -62,16 +58,6 @@ public final class LabelHandler {
                   LabelHandler::change)),
           TABLES);
 
-  private final Sql sql;
-  private final QuotaAccounting quotas;
-  private final ChangeCapture changes;
-
-  LabelHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.quotas = new QuotaAccounting(sql);
-    this.changes = context.changes();
-  }
-
   /** Returns the asset with the edit applied, without checking the expected revision or labels. */
   public static Asset edited(Asset asset, Edit edit) {
     Asset.Builder after = asset.toBuilder();
@@ -79,7 +65,7 @@ public final class LabelHandler {
     return after.putAllLabels(edit.getSetMap()).build();
   }
 
-  Outcome change(ChangeLabels command, EntryContext time) {
+  Outcome change(ChangeLabels command) {
     List<Edit> edits = command.getEditsList();
     if (edits.isEmpty() || edits.stream().map(Edit::getAssetId).distinct().count() < edits.size()) {
       return Rejections.invalid("edits", "must name at least one asset, and none twice");
@@ -87,29 +73,29 @@ public final class LabelHandler {
     List<Relabelled> assets = new ArrayList<>();
     for (Edit edit : edits) {
       String field = "edits[" + assets.size() + "].";
-      Optional<Asset> before = AssetRows.findUnlessDeleting(sql, edit.getAssetId());
+      Optional<Asset> before = AssetRows.findUnlessDeleting(tx.sql, edit.getAssetId());
       if (before.isEmpty()) {
         return Rejections.assetNotFound(field + "asset_id", edit.getAssetId());
       }
       Relabelled asset = new Relabelled(before.get(), edited(before.get(), edit));
-      Outcome refusal = refusal(field, edit, asset, time);
+      Outcome refusal = refusal(field, edit, asset);
       if (refusal != null) {
         return refusal;
       }
       assets.add(asset);
     }
-    assets.addAll(filesOfSets(edits, assets, time));
-    Outcome exceeded = quotas.relabel(assets, time);
+    assets.addAll(filesOfSets(edits, assets));
+    Outcome exceeded = tx.quotas().relabel(assets);
     if (exceeded != null) {
       return exceeded;
     }
     LabelsChanged.Builder changed = LabelsChanged.newBuilder();
     for (Relabelled asset : assets) {
-      long revision = LabelRows.revision(sql, asset.before().getId(), time.formatLevel());
+      long revision = LabelRows.revision(tx, asset.before().getId());
       if (!asset.after().equals(asset.before())) {
-        LabelRows.replace(sql, asset.after(), ++revision);
-        SearchIndex.update(sql, asset.after().getId(), time);
-        changes.relabelled(asset.before());
+        LabelRows.replace(tx.sql, asset.after(), ++revision);
+        SearchIndex.update(tx, asset.after().getId());
+        tx.changes().relabelled(asset.before());
       }
       if (changed.getRevisionsCount() < edits.size()) {
         changed.addRevisions(revision);
@@ -122,16 +108,14 @@ public final class LabelHandler {
    * Extends each set's label edit to the files that belong only to that set, because quotas count
    * those files' bytes. Skips files that have their own edit or would get too many labels.
    */
-  private List<Relabelled> filesOfSets(
-      List<Edit> edits, List<Relabelled> named, EntryContext time) {
-    SetRows sets = new SetRows(sql, time.formatLevel());
+  private List<Relabelled> filesOfSets(List<Edit> edits, List<Relabelled> named) {
     Set<String> ids = edits.stream().map(Edit::getAssetId).collect(Collectors.toSet());
     List<Relabelled> files = new ArrayList<>();
     for (int i = 0; i < edits.size(); i++) {
-      for (Asset file : sets.files(named.get(i).before())) {
+      for (Asset file : tx.sets().files(named.get(i).before())) {
         Asset after = edited(file, edits.get(i));
         if (!ids.contains(file.getId())
-            && sets.holders(file.getId(), 2).size() == 1
+            && tx.sets().holders(file.getId(), 2).size() == 1
             && after.getLabelsCount() <= AssetListing.LABELS_MAX) {
           files.add(new Relabelled(file, after));
         }
@@ -140,11 +124,11 @@ public final class LabelHandler {
     return files;
   }
 
-  private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset, EntryContext time) {
+  private @Nullable Outcome refusal(String field, Edit edit, Relabelled asset) {
     if (edit.containsSet("")) {
       return Rejections.invalid(field + "set", "a label has an empty key");
     }
-    long revision = LabelRows.revision(sql, edit.getAssetId(), time.formatLevel());
+    long revision = LabelRows.revision(tx, edit.getAssetId());
     if (edit.hasExpectedRevision() && edit.getExpectedRevision() != revision) {
       return Rejections.rejected(
           Rule.RULE_CHANGED,

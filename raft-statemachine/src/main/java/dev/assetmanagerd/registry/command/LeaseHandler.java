@@ -15,17 +15,13 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RenewLeases;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.AssetStatusMessages;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.ChannelRows;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
 import dev.assetmanagerd.registry.table.lease.LeaseRow;
-import dev.assetmanagerd.registry.table.lease.LeaseWriter;
 import dev.assetmanagerd.registry.table.lease.LeaseWriter.Life;
 import dev.assetmanagerd.registry.table.lease.SessionRow;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -36,7 +32,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Grants leases, and renews those that do not belong to a session. */
-final class LeaseHandler {
+record LeaseHandler(Transaction tx) {
   private static final String LEASE_EXISTS = "SELECT 1 FROM leases WHERE id = ?";
   private static final String RENEW =
       "UPDATE leases SET ttl_millis = ?, expires_at = ? WHERE id = ?";
@@ -70,29 +66,19 @@ final class LeaseHandler {
                   LeaseHandler::renew)),
           LeaseHostRows.TABLES);
 
-  private final Sql sql;
-  private final LeaseWriter book;
-  private final ChangeCapture changes;
-
-  LeaseHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.book = new LeaseWriter(context.sql(), context.counters());
-    this.changes = context.changes();
-  }
-
-  Outcome acquireOne(AcquireAsset command, EntryContext time) {
+  Outcome acquireOne(AcquireAsset command) {
     if (command.getLeaseId().isEmpty()) {
       return Rejections.invalid("lease_id", "the lease has no id");
     }
-    Outcome refused = refusal(command.getTtlSeconds(), command.getSessionId(), 1, time);
+    Outcome refused = refusal(command.getTtlSeconds(), command.getSessionId(), 1);
     if (refused != null) {
       return refused;
     }
-    ChannelRows channels = new ChannelRows(sql, time.formatLevel());
-    Optional<Asset.Builder> found = changes.currentAsset(channels.resolve(command.getAssetId()));
+    Optional<Asset.Builder> found =
+        tx.changes().currentAsset(tx.channels().resolve(command.getAssetId()));
     refused =
         found.isEmpty()
-            ? channels.notFound("asset_id", command.getAssetId())
+            ? tx.channels().notFound("asset_id", command.getAssetId())
             : unavailable(found.get(), "asset_id");
     if (refused != null) {
       return refused;
@@ -102,31 +88,32 @@ final class LeaseHandler {
     }
     Asset.Builder asset = found.orElseThrow();
     Life life = life(command.getTtlSeconds(), command.getSessionId());
-    book.grant(command.getLeaseId(), asset, command.getAcquiredBy(), life, time);
+    tx.leases().grant(command.getLeaseId(), asset, command.getAcquiredBy(), life);
     return Outcome.newBuilder()
         .setLeaseGranted(LeaseGranted.newBuilder().setAsset(asset).setLeaseId(command.getLeaseId()))
         .build();
   }
 
   /** Grants a lease on each asset, or on none if any is rejected. */
-  Outcome acquire(AcquireLeases command, EntryContext time) {
+  Outcome acquire(AcquireLeases command) {
     Outcome refused = malformed(command);
     if (refused == null) {
       int count = command.getAssetIdsCount();
-      refused = refusal(command.getTtlSeconds(), command.getSessionId(), count, time);
+      refused = refusal(command.getTtlSeconds(), command.getSessionId(), count);
     }
     if (refused != null) {
       return refused;
     }
     List<Asset.Builder> assets = new ArrayList<>(command.getAssetIdsCount());
-    ChannelRows channels = new ChannelRows(sql, time.formatLevel());
     Set<String> named = new HashSet<>();
     for (String reference : command.getAssetIdsList()) {
       String field = "asset_ids[" + assets.size() + "]";
-      String id = channels.resolve(reference);
-      Optional<Asset.Builder> found = changes.currentAsset(id);
+      String id = tx.channels().resolve(reference);
+      Optional<Asset.Builder> found = tx.changes().currentAsset(id);
       refused =
-          found.isEmpty() ? channels.notFound(field, reference) : unavailable(found.get(), field);
+          found.isEmpty()
+              ? tx.channels().notFound(field, reference)
+              : unavailable(found.get(), field);
       if (refused != null) {
         return refused;
       }
@@ -144,18 +131,18 @@ final class LeaseHandler {
     Life life = life(command.getTtlSeconds(), command.getSessionId());
     LeasesGranted.Builder granted =
         LeasesGranted.newBuilder().addAllLeaseIds(command.getLeaseIdsList());
-    if (time.has(FormatFeature.SIZE_LIMITS) && labelChars(assets) > LABEL_CHARS_MAX) {
+    if (tx.has(FormatFeature.SIZE_LIMITS) && labelChars(assets) > LABEL_CHARS_MAX) {
       assets.forEach(Asset.Builder::clearLabels);
     }
     for (int i = 0; i < assets.size(); i++) {
       Asset.Builder asset = assets.get(i);
-      book.grant(command.getLeaseIds(i), asset, command.getAcquiredBy(), life, time);
+      tx.leases().grant(command.getLeaseIds(i), asset, command.getAcquiredBy(), life);
       granted
           .addAssets(asset)
           .addLeases(
-              LeaseRow.find(sql, command.getLeaseIds(i))
+              LeaseRow.find(tx.sql, command.getLeaseIds(i))
                   .orElseThrow()
-                  .toMessage(time.clockMillis()));
+                  .toMessage(tx.clockMillis()));
     }
     return Outcome.newBuilder().setLeasesGranted(granted).build();
   }
@@ -174,37 +161,37 @@ final class LeaseHandler {
    * Renews each lease independently. Expired leases are reported as not found. Leases of a session
    * are left unchanged, and so are permanent leases unless the command gives a TTL.
    */
-  Outcome renew(RenewLeases command, EntryContext time) {
-    Outcome refused = refusal(command.getTtlSeconds(), "", 0, time);
+  Outcome renew(RenewLeases command) {
+    Outcome refused = refusal(command.getTtlSeconds(), "", 0);
     if (refused != null) {
       return refused;
     }
     LeasesRenewed.Builder renewed = LeasesRenewed.newBuilder();
     for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
-      Optional<LeaseRow> found = LeaseRow.findLive(sql, id, time.clockMillis());
+      Optional<LeaseRow> found = LeaseRow.findLive(tx.sql, id, tx.clockMillis());
       if (found.isEmpty()) {
         renewed.addNotFoundIds(id);
       } else {
-        LeaseRow lease = renew(found.get(), command.getTtlSeconds() * 1000, time);
-        renewed.addRenewed(lease.toMessage(time.clockMillis()));
+        LeaseRow lease = renew(found.get(), command.getTtlSeconds() * 1000);
+        renewed.addRenewed(lease.toMessage(tx.clockMillis()));
       }
     }
     return Outcome.newBuilder().setLeasesRenewed(renewed).build();
   }
 
-  private LeaseRow renew(LeaseRow lease, long newTtlMillis, EntryContext time) {
+  private LeaseRow renew(LeaseRow lease, long newTtlMillis) {
     long ttlMillis = newTtlMillis == 0 ? lease.ttlMillis() : newTtlMillis;
     if (lease.sessionId() != null || ttlMillis == 0) {
       return lease;
     }
     // A TTL that was valid when the lease was granted could overflow cluster time now.
-    long endsAt = time.clockMillis() + Math.min(ttlMillis, Long.MAX_VALUE - time.clockMillis());
-    sql.updateOne(RENEW, ttlMillis, endsAt, lease.id());
+    long endsAt = tx.clockMillis() + Math.min(ttlMillis, Long.MAX_VALUE - tx.clockMillis());
+    tx.sql.updateOne(RENEW, ttlMillis, endsAt, lease.id());
     return lease.renewed(ttlMillis, endsAt);
   }
 
   private boolean exists(String leaseId) {
-    return sql.first(LEASE_EXISTS, row -> true, leaseId).isPresent();
+    return tx.sql.first(LEASE_EXISTS, row -> true, leaseId).isPresent();
   }
 
   private static Life life(long ttlSeconds, String sessionId) {
@@ -230,11 +217,11 @@ final class LeaseHandler {
   /**
    * Returns a rejection if the TTL or session is invalid for {@code count} new leases; else null.
    */
-  @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count, EntryContext time) {
+  @Nullable Outcome refusal(long ttlSeconds, String sessionId, int count) {
     if (ttlSeconds < 0) {
       return Rejections.invalid("ttl_seconds", ttlSeconds + " is negative");
     }
-    if (ttlSeconds > (Long.MAX_VALUE - time.clockMillis()) / 1000) {
+    if (ttlSeconds > (Long.MAX_VALUE - tx.clockMillis()) / 1000) {
       return Rejections.invalid("ttl_seconds", ttlSeconds + " is too large");
     }
     if (sessionId.isEmpty()) {
@@ -243,7 +230,7 @@ final class LeaseHandler {
     if (ttlSeconds != 0) {
       return Rejections.invalid("ttl_seconds", "must be 0 for a lease of a session");
     }
-    Optional<SessionRow> session = SessionRow.findLive(sql, sessionId, time.clockMillis());
+    Optional<SessionRow> session = SessionRow.findLive(tx.sql, sessionId, tx.clockMillis());
     return session.isEmpty()
         ? SessionHandler.notFound(sessionId)
         : SessionHandler.full(session.get(), count);

@@ -12,15 +12,12 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReleaseAsset;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Row;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
 import dev.assetmanagerd.registry.table.lease.LeaseWriter;
-import dev.assetmanagerd.registry.table.lease.PendingSaveLeases;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -29,7 +26,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Ends leases that were released or have expired. */
-final class LeaseReleaseHandler {
+record LeaseReleaseHandler(Transaction tx) {
   private static final String ASSET_OF_LEASE = "SELECT asset_id FROM leases WHERE id = ?";
   private static final String OF_HOLDER =
       "SELECT id, asset_id FROM leases WHERE acquired_by = ? ORDER BY id LIMIT ?";
@@ -73,64 +70,53 @@ final class LeaseReleaseHandler {
                   LeaseReleaseHandler::expire)),
           List.of());
 
-  private final Sql sql;
-  private final LeaseWriter book;
-  private final ChangeCapture changes;
-
-  LeaseReleaseHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.book = new LeaseWriter(context.sql(), context.counters());
-    this.changes = context.changes();
-  }
-
   /**
    * Releases a lease. Repeating the release succeeds for a while, even if the asset was deleted.
    */
-  Outcome releaseOne(ReleaseAsset command, EntryContext time) {
+  Outcome releaseOne(ReleaseAsset command) {
     String id = command.getLeaseId();
-    Optional<String> assetId = sql.first(ASSET_OF_LEASE, row -> row.text(1), id);
+    Optional<String> assetId = tx.sql.first(ASSET_OF_LEASE, row -> row.text(1), id);
     if (assetId.isPresent()) {
-      book.release(id, assetId.get(), time);
+      tx.leases().release(id, assetId.get());
     } else {
-      assetId = book.released(id, time.clockMillis());
+      assetId = LeaseWriter.released(tx.sql, id, tx.clockMillis());
     }
-    PendingSaveLeases promised = new PendingSaveLeases(sql, time);
-    if (assetId.isEmpty() && !promised.end(id) && !promised.hasEnded(id)) {
+    if (assetId.isEmpty() && !tx.pendingLeases().end(id) && !tx.pendingLeases().hasEnded(id)) {
       return Rejections.rejected(
           Rule.RULE_LEASE_NOT_FOUND, "lease_id", "no lease has the id \"" + id + "\"");
     }
     LeaseReleased.Builder released = LeaseReleased.newBuilder();
-    assetId.flatMap(changes::currentAsset).ifPresent(released::setAsset);
+    assetId.flatMap(tx.changes()::currentAsset).ifPresent(released::setAsset);
     return Outcome.newBuilder().setLeaseReleased(released).build();
   }
 
-  Outcome release(ReleaseLeases command, EntryContext time) {
+  Outcome release(ReleaseLeases command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
     LeasesReleased.Builder released = LeasesReleased.newBuilder();
-    PendingSaveLeases promised = new PendingSaveLeases(sql, time);
     if (command.getAcquiredBy().isEmpty()) {
       for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
-        promised.end(id);
-        sql.first(ASSET_OF_LEASE, row -> row.text(1), id)
+        tx.pendingLeases().end(id);
+        tx.sql
+            .first(ASSET_OF_LEASE, row -> row.text(1), id)
             .ifPresent(
                 assetId -> {
-                  book.release(id, assetId, time);
+                  tx.leases().release(id, assetId);
                   released.addLeaseIds(id);
                 });
       }
     } else {
       if (command.getSessionId().isEmpty()) {
-        promised.endAllOf(command.getAcquiredBy());
+        tx.pendingLeases().endAllOf(command.getAcquiredBy());
       }
-      List<Held> held = held(command, time.confinedTo());
+      List<Held> held = held(command, tx.confinedTo());
       held.stream()
           .limit(command.getLimit())
           .forEach(
               lease -> {
-                book.release(lease.id(), lease.assetId(), time);
+                tx.leases().release(lease.id(), lease.assetId());
                 released.addLeaseIds(lease.id());
               });
       released.setMore(held.size() > command.getLimit());
@@ -142,7 +128,7 @@ final class LeaseReleaseHandler {
   private List<Held> held(ReleaseLeases command, String host) {
     long limit = command.getLimit() + 1L;
     if (!host.isEmpty()) {
-      return sql.list(
+      return tx.sql.list(
           OF_HOLDER_ON_HOST,
           Held::fromRow,
           command.getAcquiredBy(),
@@ -151,8 +137,8 @@ final class LeaseReleaseHandler {
           limit);
     }
     return command.getSessionId().isEmpty()
-        ? sql.list(OF_HOLDER, Held::fromRow, command.getAcquiredBy(), limit)
-        : sql.list(
+        ? tx.sql.list(OF_HOLDER, Held::fromRow, command.getAcquiredBy(), limit)
+        : tx.sql.list(
             OF_HOLDER_IN_SESSION,
             Held::fromRow,
             command.getAcquiredBy(),
@@ -175,7 +161,7 @@ final class LeaseReleaseHandler {
   }
 
   /** Ends expired leases and sessions in order of expiry. On a tie, leases come first. */
-  Outcome expire(ExpireLeases command, EntryContext time) {
+  Outcome expire(ExpireLeases command) {
     int limit = command.getLimit();
     if (limit <= 0) {
       return Rejections.invalid("limit", limit + " is not 1 or more");
@@ -183,12 +169,12 @@ final class LeaseReleaseHandler {
     int count = 0;
     int used = 0;
     boolean more = false;
-    for (Due due : due(time, limit + 1L)) {
+    for (Due due : due(limit + 1L)) {
       if (used >= limit) {
         more = true;
         break;
       }
-      int ended = end(due, time);
+      int ended = end(due);
       count += ended;
       // An expired session counts against the limit even if it has no leases.
       used += Math.max(1, ended);
@@ -198,24 +184,24 @@ final class LeaseReleaseHandler {
         .build();
   }
 
-  private List<Due> due(EntryContext time, long limit) {
-    long clock = time.clockMillis();
+  private List<Due> due(long limit) {
+    long clock = tx.clockMillis();
     List<Due> leases =
-        sql.list(
+        tx.sql.list(
             DUE_LEASES, row -> new Due(row.integer(1), row.text(2), row.text(3)), clock, limit);
     List<Due> sessions =
-        sql.list(DUE_SESSIONS, row -> new Due(row.integer(1), row.text(2), null), clock, limit);
+        tx.sql.list(DUE_SESSIONS, row -> new Due(row.integer(1), row.text(2), null), clock, limit);
     // The sort is stable, so leases stay before sessions that expire at the same time.
     return Stream.concat(leases.stream(), sessions.stream())
         .sorted(Comparator.comparingLong(Due::expiresAt))
         .toList();
   }
 
-  private int end(Due due, EntryContext time) {
+  private int end(Due due) {
     if (due.assetId() == null) {
-      return book.expireSession(due.id(), time);
+      return tx.leases().expireSession(due.id());
     }
-    book.expire(due.id(), due.assetId(), time);
+    tx.leases().expire(due.id(), due.assetId());
     return 1;
   }
 

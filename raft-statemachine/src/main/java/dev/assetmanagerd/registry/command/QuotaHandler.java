@@ -16,19 +16,18 @@ import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.Subject;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.AssetSizeLimit;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.quota.QuotaRow;
 import dev.assetmanagerd.registry.table.quota.QuotaRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Sets and deletes quotas, and reserves quota for uploads. */
-public final class QuotaHandler {
+public record QuotaHandler(Transaction tx) {
   /**
    * Limits the number of quotas, because each new asset is checked against every quota that matches
    * callers by prefix.
@@ -151,18 +150,8 @@ public final class QuotaHandler {
                   QuotaHandler::release)),
           TABLES);
 
-  private final Sql sql;
-  private final QuotaRows rows;
-  private final QuotaAccounting book;
-
-  QuotaHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.rows = new QuotaRows(sql);
-    this.book = new QuotaAccounting(sql);
-  }
-
   /** Creates a quota or changes its limits. Existing assets are counted only on creation. */
-  Outcome set(SetQuota command, EntryContext time) {
+  Outcome set(SetQuota command) {
     Outcome malformed = malformed(command.getSubject());
     if (malformed != null) {
       return malformed;
@@ -174,30 +163,31 @@ public final class QuotaHandler {
       return Rejections.invalid("max_assets", command.getMaxAssets() + " is negative");
     }
     QuotaRow.Key key = QuotaRow.Key.of(command.getSubject());
+    QuotaRows rows = new QuotaRows(tx.sql);
     if (rows.find(key).isPresent()) {
-      sql.updateOne(
+      tx.sql.updateOne(
           CHANGE,
           command.getMaxBytes(),
           command.getMaxAssets(),
           key.kind(),
           key.name(),
           key.value());
-    } else if (sql.integer(COUNT) >= QUOTAS_MAX) {
+    } else if (tx.sql.integer(COUNT) >= QUOTAS_MAX) {
       return Rejections.rejected(
           Rule.RULE_TOO_MANY_QUOTAS, "", QUOTAS_MAX + " quotas are set; delete some first");
     } else {
-      insert(key, command, time);
+      insert(key, command);
     }
     return Outcome.newBuilder()
         .setQuotaSet(
             QuotaSet.newBuilder()
-                .setQuota(rows.message(rows.find(key).orElseThrow(), time.clockMillis())))
+                .setQuota(rows.message(rows.find(key).orElseThrow(), tx.clockMillis())))
         .build();
   }
 
-  private void insert(QuotaRow.Key key, SetQuota command, EntryContext time) {
-    QuotaRow.Amount used = used(key, time);
-    sql.updateOne(
+  private void insert(QuotaRow.Key key, SetQuota command) {
+    QuotaRow.Amount used = used(key);
+    tx.sql.updateOne(
         INSERT,
         key.kind(),
         key.name(),
@@ -208,11 +198,11 @@ public final class QuotaHandler {
         used.assets());
   }
 
-  private QuotaRow.Amount used(QuotaRow.Key key, EntryContext time) {
+  private QuotaRow.Amount used(QuotaRow.Key key) {
     return switch (key.kind()) {
       case QuotaRow.CALLER ->
           sum(
-              USED_BY_CALLER + (time.has(FormatFeature.HOSTS) ? QuotaRows.OWNED : "o.owner = ?"),
+              USED_BY_CALLER + (tx.has(FormatFeature.HOSTS) ? QuotaRows.OWNED : "o.owner = ?"),
               key.name());
       case QuotaRow.CALLERS -> sum(USED_BY_CALLERS, key.name());
       default -> sum(USED_BY_LABEL, key.name(), key.value());
@@ -220,7 +210,8 @@ public final class QuotaHandler {
   }
 
   private QuotaRow.Amount sum(String query, Object... arguments) {
-    return sql.first(query, row -> new QuotaRow.Amount(row.integer(1), row.integer(2)), arguments)
+    return tx.sql
+        .first(query, row -> new QuotaRow.Amount(row.integer(1), row.integer(2)), arguments)
         .orElseThrow();
   }
 
@@ -231,12 +222,12 @@ public final class QuotaHandler {
       return malformed;
     }
     QuotaRow.Key key = QuotaRow.Key.of(command.getSubject());
-    return sql.update(DELETE, key.kind(), key.name(), key.value()) == 1
+    return tx.sql.update(DELETE, key.kind(), key.name(), key.value()) == 1
         ? DELETED
         : Rejections.rejected(Rule.RULE_QUOTA_NOT_FOUND, "subject", "no quota is set for " + key);
   }
 
-  Outcome reserve(ReserveQuota command, EntryContext time) {
+  Outcome reserve(ReserveQuota command) {
     if (command.getReservationId().isEmpty()) {
       return Rejections.invalid("reservation_id", "the reservation has no id");
     }
@@ -249,11 +240,11 @@ public final class QuotaHandler {
     }
     Outcome tooLarge =
         AssetSizeLimit.refusal(
-            "claim.size_bytes", command.getClaim().getSizeBytes(), time.formatLevel());
+            "claim.size_bytes", command.getClaim().getSizeBytes(), tx.formatLevel());
     if (tooLarge != null) {
       return tooLarge;
     }
-    QuotaAccounting.Reservation reservation = book.reserve(command, time);
+    QuotaAccounting.Reservation reservation = tx.quotas().reserve(command);
     Outcome refusal = reservation.refusal();
     return refusal != null
         ? refusal
@@ -262,8 +253,8 @@ public final class QuotaHandler {
             .build();
   }
 
-  Outcome release(ReleaseQuota command, EntryContext time) {
-    book.release(command.getReservationId(), time);
+  Outcome release(ReleaseQuota command) {
+    tx.quotas().release(command.getReservationId());
     return RELEASED;
   }
 

@@ -20,19 +20,13 @@ import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.legacy.LegacyBlobRelease;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.blob.BlobHolders;
-import dev.assetmanagerd.registry.table.blob.BlobWriters;
-import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * Tracks which cluster owns the store and which recovery records have been written, and rebuilds
  * VMs from those records.
  */
-final class RecoveryHandler {
+record RecoveryHandler(Transaction tx) {
   static final RegistryFeature<RecoveryHandler> FEATURE =
       new RegistryFeature<>(
           RecoveryHandler::new,
@@ -70,20 +64,8 @@ final class RecoveryHandler {
 
   private static final Outcome DONE = VmHandler.changed(List.of());
 
-  private final Sql sql;
-  private final RegistryCounters counters;
-  private final UndeleteHandler undeletes;
-  private final DeletionHandler deletions;
-
-  RecoveryHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.counters = context.counters();
-    this.undeletes = new UndeleteHandler(context);
-    this.deletions = new DeletionHandler(context);
-  }
-
-  private Outcome setOwner(SetStoreOwner command, EntryContext time) {
-    RecoveryRecordRows recoveryRecords = new VmRows(sql, time).recoveryRecords();
+  private Outcome setOwner(SetStoreOwner command) {
+    RecoveryRecordRows recoveryRecords = tx.recoveryRecords();
     int generation = command.getNext().getGeneration();
     if (generation < 0 || generation > RecoveryRecordRows.MAX_GENERATION) {
       return Rejections.invalid(
@@ -101,8 +83,8 @@ final class RecoveryHandler {
     StoreOwner.Builder next = command.getNext().toBuilder();
     if (!next.getKeepsOrphans()) {
       next.clearRecoveredAt().clearRecoveredClockMillis();
-      if (time.has(FormatFeature.SPARED_BLOBS)) {
-        sql.update("DELETE FROM unswept_blobs");
+      if (tx.has(FormatFeature.SPARED_BLOBS)) {
+        tx.sql.update("DELETE FROM unswept_blobs");
       }
     }
     recoveryRecords.setOwner(next.build());
@@ -111,59 +93,58 @@ final class RecoveryHandler {
         && next.getRecovering()
         && !command.getExpected().getRecovering()
         && !next.getTakingBack()) {
-      if (time.has(FormatFeature.BLOB_WRITERS)) {
-        new BlobHolders(sql, time).holdCondemned();
+      if (tx.has(FormatFeature.BLOB_WRITERS)) {
+        tx.holders().holdCondemned();
       } else {
-        new LegacyBlobRelease(sql).leaveCondemnedBlobsToSweep(time);
+        new LegacyBlobRelease(tx).leaveCondemnedBlobsToSweep();
       }
     }
     // A node clears the time whenever it finds another sign that the registry is outdated.
-    if (time.has(FormatFeature.BLOB_WRITERS)
+    if (tx.has(FormatFeature.BLOB_WRITERS)
         && next.getKeepsOrphans()
         && next.getRecoveredAt() == 0) {
-      new BlobHolders(sql, time).raiseHold();
+      tx.holders().raiseHold();
     }
-    recoveryRecords.timestampRecovery(time.wallSeconds());
+    recoveryRecords.timestampRecovery(tx.wallSeconds());
     if (command.getNotesUnknown()) {
       recoveryRecords.doubtAll();
     }
     return DONE;
   }
 
-  private Outcome confirm(ConfirmNotes command, EntryContext time) {
-    RecoveryRecordRows recoveryRecords = new VmRows(sql, time).recoveryRecords();
-    if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
+  private Outcome confirm(ConfirmNotes command) {
+    if (!tx.store().state().getStoreId().equals(command.getStoreId())) {
       return Rejections.rejected(
           Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
     }
-    command.getSequencesMap().forEach(recoveryRecords::confirm);
-    command.getForgottenMap().forEach(recoveryRecords::forget);
+    command.getSequencesMap().forEach(tx.recoveryRecords()::confirm);
+    command.getForgottenMap().forEach(tx.recoveryRecords()::forget);
     return DONE;
   }
 
-  private Outcome recover(RecoverVm command, EntryContext time) {
-    if (time.has(FormatFeature.RECONCILIATION)) {
+  private Outcome recover(RecoverVm command) {
+    if (tx.has(FormatFeature.RECONCILIATION)) {
       return Rejections.rejected(
           Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
     }
-    VmRows vms = new VmRows(sql, time);
+    VmRows vms = tx.vms();
     VmNote note = command.getNote();
     String name = note.getName();
     if (vms.recoveryRecords().owner().filter(StoreOwner::getRecovering).isEmpty()) {
       return Rejections.rejected(Rule.RULE_CHANGED, "note", "the cluster is not recovering");
     }
-    Outcome malformed = malformed(note, time);
+    Outcome malformed = malformed(note);
     if (malformed != null) {
       return malformed;
     }
     if (command.getFirst()) {
       vms.snapshots().expire(name);
     }
-    addSaves(note, time);
+    addSaves(note);
     if (command.getLast()) {
       VmRecord.Builder vm = note.getRecord().toBuilder();
       if (vm.getDeleted()) {
-        vms.put(name, vm.setEndsAt(time.clockMillis()));
+        vms.put(name, vm.setEndsAt(tx.clockMillis()));
       } else {
         vms.renew(name, vm);
       }
@@ -176,15 +157,14 @@ final class RecoveryHandler {
   }
 
   /** Registers the saves of a recovery record, with their files. */
-  void addSaves(VmNote record, EntryContext time) {
+  void addSaves(VmNote record) {
     Map<String, String> ids = new HashMap<>();
     record
         .getMembersList()
         .forEach(
             member ->
                 ids.put(
-                    key(member.getAsset().getId(), member.getAsset().getChecksum(), time),
-                    add(member, time)));
+                    key(member.getAsset().getId(), member.getAsset().getChecksum()), add(member)));
     for (DeletedRecord save : record.getSavesList()) {
       DeletedRecord.Builder set = save.toBuilder();
       set.getMembersBuilderList()
@@ -192,16 +172,16 @@ final class RecoveryHandler {
               member ->
                   member.setAssetId(
                       Objects.requireNonNull(
-                          ids.get(key(member.getAssetId(), member.getChecksum(), time)))));
+                          ids.get(key(member.getAssetId(), member.getChecksum())))));
       SnapshotRecord.Builder snapshot = save.getSnapshot().toBuilder();
       String uid = VmRows.uid(record.getName(), record.getRecord());
       if (snapshot.getUid().isEmpty()) {
         snapshot.setUid(uid);
-      } else if (!snapshot.getUid().equals(uid) && time.has(FormatFeature.BLOB_WRITERS)) {
+      } else if (!snapshot.getUid().equals(uid) && tx.has(FormatFeature.BLOB_WRITERS)) {
         // The merge of two histories keeps the saves of both, even if they are different VMs.
-        new VmRows(sql, time).uids().add(record.getName(), snapshot.getUid());
+        tx.vms().uids().add(record.getName(), snapshot.getUid());
       }
-      new SaveRows(sql, time).recover(add(set.build(), time), snapshot.build());
+      tx.saves().recover(add(set.build()), snapshot.build());
     }
   }
 
@@ -209,14 +189,14 @@ final class RecoveryHandler {
    * Identifies a file by id and checksum, because merged histories may reuse an id for other
    * content.
    */
-  private static String key(String id, String checksum, EntryContext time) {
-    return time.has(FormatFeature.RECONCILIATION) ? id + "@" + checksum : id;
+  private String key(String id, String checksum) {
+    return tx.has(FormatFeature.RECONCILIATION) ? id + "@" + checksum : id;
   }
 
-  static @Nullable Outcome malformed(VmNote note, EntryContext time) {
+  @Nullable Outcome malformed(VmNote note) {
     Set<String> members =
         note.getMembersList().stream()
-            .map(member -> key(member.getAsset().getId(), member.getAsset().getChecksum(), time))
+            .map(member -> key(member.getAsset().getId(), member.getAsset().getChecksum()))
             .collect(Collectors.toSet());
     boolean whole =
         note.getMembersList().stream()
@@ -230,7 +210,7 @@ final class RecoveryHandler {
                                 .allMatch(
                                     member ->
                                         members.contains(
-                                            key(member.getAssetId(), member.getChecksum(), time))));
+                                            key(member.getAssetId(), member.getChecksum()))));
     if (note.getName().isEmpty()
         || note.getSequence() < 1
         || !note.getRecord().hasOptions()
@@ -242,7 +222,7 @@ final class RecoveryHandler {
       Outcome refusal =
           AssetFields.malformed(
               record.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_AVAILABLE).build(),
-              time.formatLevel());
+              tx.formatLevel());
       if (refusal != null) {
         return refusal;
       }
@@ -254,73 +234,72 @@ final class RecoveryHandler {
    * Registers a recovered asset and returns its id, which gets a suffix if another asset has taken
    * it.
    */
-  private String add(DeletedRecord record, EntryContext time) {
+  private String add(DeletedRecord record) {
     Asset asset = record.getAsset();
     String id = asset.getId();
     // The backup can be from the moment in which this very asset was being deleted.
-    if (time.has(FormatFeature.RECOVERED_IDS)
-        && AssetRows.find(sql, id)
+    if (tx.has(FormatFeature.RECOVERED_IDS)
+        && AssetRows.find(tx.sql, id)
             .filter(old -> old.getStatus() == AssetStatus.ASSET_STATUS_DELETING)
             .filter(old -> old.getBackend() == asset.getBackend())
             .filter(old -> old.getLocation().equals(asset.getLocation()))
             .isPresent()) {
-      var unused = deletions.purge(PurgeAssets.newBuilder().addAssetIds(id).build(), time);
+      var unused = new DeletionHandler(tx).purge(PurgeAssets.newBuilder().addAssetIds(id).build());
     }
-    Optional<Asset.Builder> holder = AssetRows.find(sql, id);
-    for (int number = 1; holder.isPresent() && !standsFor(holder.get(), record, time); number++) {
+    Optional<Asset.Builder> holder = AssetRows.find(tx.sql, id);
+    for (int number = 1; holder.isPresent() && !standsFor(holder.get(), record); number++) {
       id =
           asset.getId().substring(0, Math.min(100, asset.getId().length())) + ".recovered" + number;
-      holder = AssetRows.find(sql, id);
+      holder = AssetRows.find(tx.sql, id);
     }
     if (record.hasWriter()) {
-      new BlobWriters(sql, time)
+      tx.writers()
           .recover(asset.getLocation(), record.getWriter().getVm(), record.getWriter().getUid());
     }
     boolean there = asset.getStatus() != AssetStatus.ASSET_STATUS_ERROR;
     // A restored registry may have marked the blob for deletion, or have an outdated location for
     // it.
-    sql.update(
+    tx.sql.update(
         "DELETE FROM blob_tombstones WHERE location = ? AND backend = ?",
         asset.getLocation(),
         asset.getBackendValue());
-    AssetAvailability availability = new AssetAvailability(sql, counters, time.formatLevel());
     if (holder.isEmpty()) {
-      undeletes.restore(
-          record.toBuilder()
-              .clearSnapshot()
-              .setAsset(
-                  asset.toBuilder()
-                      .setId(id)
-                      .setStatus(
-                          there
-                              ? AssetStatus.ASSET_STATUS_AVAILABLE
-                              : AssetStatus.ASSET_STATUS_ERROR))
-              .build(),
-          time);
+      new UndeleteHandler(tx)
+          .restore(
+              record.toBuilder()
+                  .clearSnapshot()
+                  .setAsset(
+                      asset.toBuilder()
+                          .setId(id)
+                          .setStatus(
+                              there
+                                  ? AssetStatus.ASSET_STATUS_AVAILABLE
+                                  : AssetStatus.ASSET_STATUS_ERROR))
+                  .build());
     } else if (there) {
       if (!holder.get().getLocation().equals(asset.getLocation())
           || holder.get().getBackend() != asset.getBackend()) {
-        sql.updateOne(
+        tx.sql.updateOne(
             "UPDATE assets SET backend = ?, location = ? WHERE id = ?",
             asset.getBackendValue(),
             asset.getLocation(),
             id);
-        availability.regain(id);
-      } else if (time.has(FormatFeature.RECONCILIATION)) {
-        availability.regain(id);
+        tx.availability().regain(id);
+      } else if (tx.has(FormatFeature.RECONCILIATION)) {
+        tx.availability().regain(id);
       }
     } else if (holder.get().getLocation().equals(asset.getLocation())) {
-      availability.lose(id);
+      tx.availability().lose(id);
     }
     return id;
   }
 
-  private boolean standsFor(AssetOrBuilder holder, DeletedRecord record, EntryContext time) {
+  private boolean standsFor(AssetOrBuilder holder, DeletedRecord record) {
     return holder.getChecksum().equals(record.getAsset().getChecksum())
         && holder.getType() == record.getAsset().getType()
         && holder.getStatus() != AssetStatus.ASSET_STATUS_DELETING
         && (!record.hasSnapshot()
-            || new SaveRows(sql, time)
+            || tx.saves()
                 .find(holder.getId())
                 .filter(old -> old.getVm().equals(record.getSnapshot().getVm()))
                 .isPresent());

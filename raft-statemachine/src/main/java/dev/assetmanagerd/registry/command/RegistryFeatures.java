@@ -1,10 +1,13 @@
 package dev.assetmanagerd.registry.command;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toUnmodifiableMap;
 
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.table.BaseSchema;
 import dev.assetmanagerd.registry.table.TableDefinition;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -50,15 +53,21 @@ public final class RegistryFeatures {
           .sorted(Comparator.comparing(TableDefinition::since))
           .toList();
 
-  private static final Map<Integer, CommandType<?, ?>> COMMANDS =
+  private static final Map<Integer, RegistryFeature.Bound<?>> COMMANDS =
       ALL.stream()
-          .flatMap(feature -> feature.commands().stream())
-          .collect(toUnmodifiableMap(type -> type.field().getNumber(), type -> type));
+          .flatMap(RegistryFeature::bound)
+          .collect(toUnmodifiableMap(bound -> bound.type().field().getNumber(), bound -> bound));
 
   private RegistryFeatures() {}
 
   /** Returns a command's type; null if this program does not know it. */
   public static @Nullable CommandType<?, ?> typeOf(Command command) {
-    return COMMANDS.get(command.getKindCase().getNumber());
+    RegistryFeature.Bound<?> bound = COMMANDS.get(command.getKindCase().getNumber());
+    return bound == null ? null : bound.type();
+  }
+
+  /** Passes a command of a known type to its handler. */
+  public static Outcome apply(Command command, Transaction tx) {
+    return requireNonNull(COMMANDS.get(command.getKindCase().getNumber())).apply(command, tx);
   }
 }

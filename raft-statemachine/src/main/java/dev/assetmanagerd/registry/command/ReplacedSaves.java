@@ -4,10 +4,8 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.sql.ReadContext;
-import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
+import dev.assetmanagerd.registry.transaction.Tables;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -18,16 +16,16 @@ import java.util.function.Supplier;
  * Adds replaced saves to a recovery record as fallbacks. Store replication copies small objects
  * first, so a replica may have the newest record but only the blobs of an older, replaced save.
  */
-public record ReplacedSaves(ReadContext context) {
+public record ReplacedSaves(Tables tables) {
   private static final int MAX_CONSIDERED = 256;
 
   /** The VM's record as it is written to the store; empty for an unknown VM. */
   public Optional<VmNote> recordOf(String name) {
-    return new AssetRecoveryMetadata(context).recoveryRecordOf(name).map(this::addedTo);
+    return new AssetRecoveryMetadata(tables).recoveryRecordOf(name).map(this::addedTo);
   }
 
   private VmNote addedTo(VmNote record) {
-    if (!FormatFeature.REPLACED_SAVES.isIn(context.formatLevel()) || record.getSavesCount() == 0) {
+    if (!tables.has(FormatFeature.REPLACED_SAVES) || record.getSavesCount() == 0) {
       return record;
     }
     VmNote.Builder replaced = VmNote.newBuilder();
@@ -53,16 +51,16 @@ public record ReplacedSaves(ReadContext context) {
 
   /** Expired saves, and then deleted ones, the newest first. */
   private List<Supplier<DeletedRecord>> candidates(String vm) {
-    SaveRows snapshots = new SaveRows(context.sql(), context.formatLevel(), context.clockMillis());
-    Set<String> kept = Set.copyOf(snapshots.kept(vm));
+    Set<String> kept = Set.copyOf(tables.saves().kept(vm));
     List<Supplier<DeletedRecord>> all = new ArrayList<>();
-    snapshots.of(vm).stream()
+    tables.saves().of(vm).stream()
         .filter(id -> !kept.contains(id))
         .limit(MAX_CONSIDERED)
         .forEach(id -> all.add(() -> live(id).orElseThrow()));
-    deleted()
-        .numbersOfSaves(vm, snapshots.vms().uid(vm), MAX_CONSIDERED)
-        .forEach(number -> all.add(() -> deleted().get(number).record()));
+    tables
+        .deleted()
+        .numbersOfSaves(vm, tables.vms().uid(vm), MAX_CONSIDERED)
+        .forEach(number -> all.add(() -> tables.deleted().get(number).record()));
     return all;
   }
 
@@ -79,15 +77,10 @@ public record ReplacedSaves(ReadContext context) {
   private Optional<DeletedRecord> file(SetMember member) {
     return live(member.getAssetId())
         .filter(file -> SetHandler.isMember(file.getAsset().toBuilder(), member))
-        .or(() -> deleted().deletion(member).map(DeletedAssetRows.Deletion::record));
+        .or(() -> tables.deleted().deletion(member).map(DeletedAssetRows.Deletion::record));
   }
 
   private Optional<DeletedRecord> live(String id) {
-    return AssetRows.find(context.sql(), id)
-        .map(asset -> new AssetRecoveryMetadata(context).of(asset.build()).build());
-  }
-
-  private DeletedAssetRows deleted() {
-    return new DeletedAssetRows(context.sql(), context.formatLevel(), context.clockMillis());
+    return tables.asset(id).map(asset -> new AssetRecoveryMetadata(tables).of(asset).build());
   }
 }

@@ -7,14 +7,13 @@ import dev.assetmanagerd.log.v1.OperationNoted;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Revoke;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
@@ -24,7 +23,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** Keeps the list of revoked certificates. */
-public final class RevocationHandler {
+public record RevocationHandler(Transaction tx) {
   static final int MAX_ENTRIES = 5000;
 
   static final RegistryFeature<RevocationHandler> FEATURE =
@@ -45,22 +44,14 @@ public final class RevocationHandler {
                   "IIB",
                   "CREATE TABLE revocations (id INTEGER PRIMARY KEY CHECK (id = 1), sequence INTEGER NOT NULL, record BLOB NOT NULL) STRICT")));
 
-  private final Sql sql;
-
-  RevocationHandler(HandlerContext context) {
-    this.sql = context.sql();
-  }
-
   public static long sequence(ReadContext context) {
-    return !FormatFeature.VMS.isIn(context.formatLevel())
+    return !context.has(FormatFeature.VMS)
         ? 0
-        : context.sql().integer("SELECT coalesce(max(sequence), 0) FROM revocations");
+        : context.sql.integer("SELECT coalesce(max(sequence), 0) FROM revocations");
   }
 
   public static Revocations all(ReadContext context) {
-    return FormatFeature.VMS.isIn(context.formatLevel())
-        ? all(context.sql())
-        : Revocations.getDefaultInstance();
+    return context.has(FormatFeature.VMS) ? all(context.sql) : Revocations.getDefaultInstance();
   }
 
   private static Revocations all(Sql sql) {
@@ -70,14 +61,14 @@ public final class RevocationHandler {
         .orElse(Revocations.getDefaultInstance());
   }
 
-  private Outcome revoke(Revoke command, EntryContext time) {
-    Revocations old = all(sql);
+  private Outcome revoke(Revoke command) {
+    Revocations old = all(tx.sql);
     RevokeRequest request = command.getRequest();
     Map<String, Revocation> entries = new TreeMap<>();
     // Merge the current list with any recovered one, so that no revoked certificate becomes valid
     // again.
     Stream.concat(old.getEntriesList().stream(), command.getRecovered().getEntriesList().stream())
-        .filter(entry -> entry.getExpiresAt() == 0 || entry.getExpiresAt() >= time.wallSeconds())
+        .filter(entry -> entry.getExpiresAt() == 0 || entry.getExpiresAt() >= tx.wallSeconds())
         .forEach(entry -> entries.putIfAbsent(entry.getSubject(), entry));
     for (String subject : request.getSubjectsList()) {
       if (!request.getUndo()) {
@@ -85,8 +76,8 @@ public final class RevocationHandler {
             subject,
             Revocation.newBuilder()
                 .setSubject(subject)
-                .setRevokedAt(time.wallSeconds())
-                .setRevokedBy(time.caller())
+                .setRevokedAt(tx.wallSeconds())
+                .setRevokedBy(tx.caller())
                 .setExpiresAt(request.getExpiresAt())
                 .build());
       } else if (entries.remove(subject) == null) {
@@ -101,8 +92,8 @@ public final class RevocationHandler {
         Longs.max(
             old.getSequence() + 1,
             command.getRecovered().getSequence(),
-            new VmRows(sql, time).recoveryRecords().leastSequence());
-    sql.update(
+            tx.recoveryRecords().leastSequence());
+    tx.sql.update(
         "INSERT OR REPLACE INTO revocations VALUES (1, ?, ?)",
         sequence,
         ProtobufColumns.encoded(

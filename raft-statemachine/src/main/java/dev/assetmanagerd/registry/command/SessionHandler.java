@@ -14,13 +14,11 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SessionClosed;
 import dev.assetmanagerd.log.v1.SessionKept;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.lease.LeaseRow;
-import dev.assetmanagerd.registry.table.lease.LeaseWriter;
 import dev.assetmanagerd.registry.table.lease.SessionRow;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * Maintains the sessions of hosts. Renewing a session changes one row, regardless of its number of
  * leases. An expired session is treated as missing, even if no command has ended it.
  */
-public final class SessionHandler {
+public record SessionHandler(Transaction tx) {
   /** The most leases in one session. Limits the cost of ending it, which takes a single command. */
   public static final int LEASES_MAX = 16_384;
 
@@ -73,24 +71,16 @@ public final class SessionHandler {
                   SessionHandler::close)),
           List.of());
 
-  private final Sql sql;
-  private final LeaseWriter book;
-
-  SessionHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.book = new LeaseWriter(context.sql(), context.counters());
-  }
-
-  Outcome open(OpenSession command, EntryContext time) {
-    Outcome malformed = malformed(command, time);
+  Outcome open(OpenSession command) {
+    Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
     String id = command.getSessionId();
-    Optional<SessionRow> found = SessionRow.find(sql, id);
-    if (found.isPresent() && found.get().live(time.clockMillis())) {
+    Optional<SessionRow> found = SessionRow.find(tx.sql, id);
+    if (found.isPresent() && found.get().live(tx.clockMillis())) {
       return found.get().host().equals(command.getHost())
-          ? keep(found.get(), command.getTtlMillis(), command.getGraceMillis(), time)
+          ? keep(found.get(), command.getTtlMillis(), command.getGraceMillis())
           : Rejections.rejected(
               Rule.RULE_SESSION_EXISTS,
               "session_id",
@@ -98,17 +88,17 @@ public final class SessionHandler {
     }
     // Leases that expired with the old session stay ended. The new session with the same id has
     // none.
-    found.ifPresent(expired -> book.expireSession(expired.id(), time));
+    found.ifPresent(expired -> tx.leases().expireSession(expired.id()));
     SessionRow session =
         new SessionRow(
             id,
             command.getHost(),
-            time.wallSeconds(),
+            tx.wallSeconds(),
             command.getTtlMillis(),
             command.getGraceMillis(),
-            time.clockMillis() + command.getTtlMillis() + command.getGraceMillis(),
+            tx.clockMillis() + command.getTtlMillis() + command.getGraceMillis(),
             0);
-    sql.updateOne(
+    tx.sql.updateOne(
         INSERT,
         id,
         session.host(),
@@ -116,23 +106,23 @@ public final class SessionHandler {
         session.ttlMillis(),
         session.graceMillis(),
         session.expiresAt());
-    return kept(session, time);
+    return kept(session);
   }
 
-  Outcome renew(KeepSession command, EntryContext time) {
+  Outcome renew(KeepSession command) {
     Optional<SessionRow> found =
-        SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
+        SessionRow.findLive(tx.sql, command.getSessionId(), tx.clockMillis());
     return found.isEmpty()
         ? notFound(command.getSessionId())
-        : keep(found.get(), found.get().ttlMillis(), found.get().graceMillis(), time);
+        : keep(found.get(), found.get().ttlMillis(), found.get().graceMillis());
   }
 
-  private Outcome keep(SessionRow session, long ttlMillis, long graceMillis, EntryContext time) {
-    long clock = time.clockMillis();
+  private Outcome keep(SessionRow session, long ttlMillis, long graceMillis) {
+    long clock = tx.clockMillis();
     // A TTL and grace period that were valid when the session was opened could overflow cluster
     // time now.
     long expiresAt = clock + Math.min(ttlMillis + graceMillis, Long.MAX_VALUE - clock);
-    sql.updateOne(KEEP, ttlMillis, graceMillis, expiresAt, session.id());
+    tx.sql.updateOne(KEEP, ttlMillis, graceMillis, expiresAt, session.id());
     return kept(
         new SessionRow(
             session.id(),
@@ -141,14 +131,13 @@ public final class SessionHandler {
             ttlMillis,
             graceMillis,
             expiresAt,
-            session.leaseCount()),
-        time);
+            session.leaseCount()));
   }
 
   /** Attaches the existing leases, or none if the session would have too many. */
-  Outcome attach(AttachLeases command, EntryContext time) {
+  Outcome attach(AttachLeases command) {
     Optional<SessionRow> found =
-        SessionRow.findLive(sql, command.getSessionId(), time.clockMillis());
+        SessionRow.findLive(tx.sql, command.getSessionId(), tx.clockMillis());
     if (found.isEmpty()) {
       return notFound(command.getSessionId());
     }
@@ -156,12 +145,12 @@ public final class SessionHandler {
     LeasesAttached.Builder attached = LeasesAttached.newBuilder();
     List<String> moved = new ArrayList<>();
     for (String id : new LinkedHashSet<>(command.getLeaseIdsList())) {
-      Optional<LeaseRow> lease = LeaseRow.findLive(sql, id, time.clockMillis());
+      Optional<LeaseRow> lease = LeaseRow.findLive(tx.sql, id, tx.clockMillis());
       if (lease.isEmpty()) {
         attached.addNotFoundIds(id);
         continue;
       }
-      attached.addAttached(lease.get().attached(session).toMessage(time.clockMillis()));
+      attached.addAttached(lease.get().attached(session).toMessage(tx.clockMillis()));
       if (!session.id().equals(lease.get().sessionId())) {
         moved.add(id);
       }
@@ -170,16 +159,16 @@ public final class SessionHandler {
     if (refused != null) {
       return refused;
     }
-    moved.forEach(id -> sql.updateOne(ATTACH, session.id(), id));
+    moved.forEach(id -> tx.sql.updateOne(ATTACH, session.id(), id));
     return Outcome.newBuilder().setLeasesAttached(attached).build();
   }
 
-  Outcome close(CloseSession command, EntryContext time) {
+  Outcome close(CloseSession command) {
     String id = command.getSessionId();
-    if (SessionRow.find(sql, id).isEmpty()) {
+    if (SessionRow.find(tx.sql, id).isEmpty()) {
       return notFound(id);
     }
-    int ended = book.releaseSession(id, time);
+    int ended = tx.leases().releaseSession(id);
     return Outcome.newBuilder()
         .setSessionClosed(SessionClosed.newBuilder().setLeasesEnded(ended))
         .build();
@@ -208,13 +197,13 @@ public final class SessionHandler {
             .formatted(session.id(), session.leaseCount(), added, LEASES_MAX));
   }
 
-  private static Outcome kept(SessionRow session, EntryContext time) {
+  private Outcome kept(SessionRow session) {
     return Outcome.newBuilder()
-        .setSessionKept(SessionKept.newBuilder().setSession(session.toMessage(time.clockMillis())))
+        .setSessionKept(SessionKept.newBuilder().setSession(session.toMessage(tx.clockMillis())))
         .build();
   }
 
-  private static @Nullable Outcome malformed(OpenSession command, EntryContext time) {
+  private @Nullable Outcome malformed(OpenSession command) {
     if (command.getSessionId().isEmpty()) {
       return Rejections.invalid("session_id", "the session has no id");
     }
@@ -229,7 +218,7 @@ public final class SessionHandler {
     if (grace < 0) {
       return Rejections.invalid("grace_millis", grace + " is negative");
     }
-    long left = Long.MAX_VALUE - time.clockMillis();
+    long left = Long.MAX_VALUE - tx.clockMillis();
     if (ttl > left || grace > left - ttl) {
       return Rejections.invalid("ttl_millis", ttl + " is too large");
     }

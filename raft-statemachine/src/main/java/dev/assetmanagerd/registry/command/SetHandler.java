@@ -17,21 +17,18 @@ import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmExpired;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.lease.LeaseHostRows;
 import dev.assetmanagerd.registry.table.lease.LeaseRow;
 import dev.assetmanagerd.registry.table.lease.PendingSaveLeases;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -41,7 +38,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Registers a set together with its new files, its channel and its lease. */
-final class SetHandler {
+record SetHandler(Transaction tx) {
   static final RegistryFeature<SetHandler> FEATURE =
       new RegistryFeature<>(
           SetHandler::new,
@@ -72,73 +69,59 @@ final class SetHandler {
               PendingSaveLeases.TABLE,
               BlobsKeptForBackups.UNLISTED));
 
-  private final Sql sql;
-  private final AssetHandler assets;
-  private final LeaseHandler leases;
-  private final BlobRows blobs;
-
-  SetHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.assets = new AssetHandler(context);
-    this.leases = new LeaseHandler(context);
-    this.blobs = new BlobRows(sql);
-  }
-
-  Outcome register(RegisterSet given, EntryContext time) {
+  Outcome register(RegisterSet given) {
     RegisterSet command = given.getFilesShareLabels() ? withSharedLabels(given) : given;
     String id = command.getSet().getAsset().getId();
-    boolean isNew = !AssetRows.exists(sql, id);
-    Outcome refusal = malformed(command, time);
+    boolean isNew = !AssetRows.exists(tx.sql, id);
+    Outcome refusal = malformed(command);
     if (refusal == null && isNew) {
-      refusal = refusal(command, time);
+      refusal = refusal(command);
     }
-    BlobsKeptForBackups kept = new BlobsKeptForBackups(sql);
     List<Asset> unlisted =
         !command.hasSnapshot()
             ? List.of()
-            : kept.newToBackups(
-                Stream.concat(Stream.of(command.getSet()), command.getFilesList().stream())
-                    .map(RegisterAsset::getAsset)
-                    .toList(),
-                time);
+            : tx.keptBlobs()
+                .newToBackups(
+                    Stream.concat(Stream.of(command.getSet()), command.getFilesList().stream())
+                        .map(RegisterAsset::getAsset)
+                        .toList());
     // Register the set before its files, because only the set can still be rejected.
-    Outcome outcome = refusal == null ? assets.registerSet(command.getSet(), time) : refusal;
+    Outcome outcome =
+        refusal == null ? new AssetHandler(tx).registerSet(command.getSet()) : refusal;
     if (!outcome.hasAssetRegistered()) {
       return outcome;
     }
     if (isNew) {
-      addMembers(id, command, time);
-      unlisted.forEach(part -> kept.recordUnlisted(part.getLocation()));
+      addMembers(id, command);
+      unlisted.forEach(part -> tx.keptBlobs().recordUnlisted(part.getLocation()));
       if (command.hasSnapshot()) {
-        new VmHeadUpdater(sql, time).add(id, command);
+        new VmHeadUpdater(tx).add(id, command);
       }
       if (command.hasHead()) {
         outcome =
             VmHandler.about(
-                new VmRows(sql, time),
+                tx.vms(),
                 command.getSnapshot().getVm(),
                 outcome.toBuilder().addAllWarnings(command.getHead().getWarningsList()).build());
       }
     }
-    if (time.has(FormatFeature.SET_STATUS)) {
-      command.getFilesList().forEach(file -> assets.healWith(file, time));
+    if (tx.has(FormatFeature.SET_STATUS)) {
+      command.getFilesList().forEach(file -> new AssetHandler(tx).healWith(file));
       Outcome.Builder healed = outcome.toBuilder();
       healed
           .getAssetRegisteredBuilder()
           .getAssetBuilder()
-          .setStatus(AssetRows.outline(sql, id).orElseThrow().getStatus());
+          .setStatus(AssetRows.outline(tx.sql, id).orElseThrow().getStatus());
       outcome = healed.build();
     }
-    PendingSaveLeases promised = new PendingSaveLeases(sql, time);
-    command.getFilesList().forEach(file -> blobs.unreserve(file.getReservationId()));
+    command.getFilesList().forEach(file -> tx.blobs().unreserve(file.getReservationId()));
     if (command.hasLease()
-        && !promised.hasEnded(command.getLease().getLeaseId())
-        && leases
-            .acquireOne(
-                command.getLease().toBuilder().setAssetId(id).clearSessionId().build(), time)
+        && !tx.pendingLeases().hasEnded(command.getLease().getLeaseId())
+        && new LeaseHandler(tx)
+            .acquireOne(command.getLease().toBuilder().setAssetId(id).clearSessionId().build())
             .hasLeaseGranted()) {
-      new LeaseHostRows(sql).recordImported(command.getLease().getLeaseId(), time);
-      promised.end(command.getLease().getLeaseId());
+      new LeaseHostRows(tx.sql).recordImported(command.getLease().getLeaseId(), tx.formatLevel());
+      tx.pendingLeases().end(command.getLease().getLeaseId());
     }
     return outcome;
   }
@@ -151,22 +134,22 @@ final class SetHandler {
     return labelled.build();
   }
 
-  private Outcome promise(PromiseLease command, EntryContext time) {
-    new PendingSaveLeases(sql, time).add(command.getLeaseId(), command.getAcquiredBy());
+  private Outcome promise(PromiseLease command) {
+    tx.pendingLeases().add(command.getLeaseId(), command.getAcquiredBy());
     return Outcome.newBuilder().setLeasePromised(LeasePromised.getDefaultInstance()).build();
   }
 
-  private Outcome expire(ExpireVm command, EntryContext time) {
+  private Outcome expire(ExpireVm command) {
     if (command.getName().isEmpty()) {
       return Rejections.invalid("name", "the VM has no name");
     }
-    SaveRows snapshots = new SaveRows(sql, time);
+    SaveRows snapshots = tx.saves();
     VmRecord vm = snapshots.vms().get(command.getName());
     if (vm.hasOwner()) {
       return Rejections.rejected(
           Rule.RULE_VM_STATE, "name", VmRows.busy(command.getName(), vm).orElseThrow());
     }
-    if (time.has(FormatFeature.VMS)) {
+    if (tx.has(FormatFeature.VMS)) {
       snapshots.vms().delete(command.getName());
     } else {
       snapshots.expire(command.getName());
@@ -176,37 +159,36 @@ final class SetHandler {
         .build();
   }
 
-  private void addMembers(String id, RegisterSet command, EntryContext time) {
-    SetRows sets = new SetRows(sql, time.formatLevel());
-    command.getMembersList().forEach(member -> sets.add(id, member.getAssetId()));
-    assets.addFiles(command.getFilesList(), time);
-    command.getFilesList().forEach(file -> sets.add(id, file.getAsset().getId()));
+  private void addMembers(String id, RegisterSet command) {
+    command.getMembersList().forEach(member -> tx.sets().add(id, member.getAssetId()));
+    new AssetHandler(tx).addFiles(command.getFilesList());
+    command.getFilesList().forEach(file -> tx.sets().add(id, file.getAsset().getId()));
   }
 
-  private @Nullable Outcome malformed(RegisterSet command, EntryContext time) {
+  private @Nullable Outcome malformed(RegisterSet command) {
     RegisterAsset set = command.getSet();
     if (set.getAsset().getType() != AssetType.ASSET_TYPE_SET || !set.getUploadId().isEmpty()) {
       return Rejections.invalid("set", "it needs the type SET, and no upload");
     }
     String leaseId = command.getLease().getLeaseId();
     boolean taken =
-        LeaseRow.find(sql, leaseId)
+        LeaseRow.find(tx.sql, leaseId)
             .filter(lease -> !lease.assetId().equals(set.getAsset().getId()))
             .isPresent();
     if (command.hasLease() && (leaseId.isEmpty() || taken)) {
       return Rejections.invalid("lease.lease_id", "the id \"" + leaseId + "\" is empty or taken");
     }
-    Outcome refusal = leases.refusal(command.getLease().getTtlSeconds(), "", 1, time);
-    return refusal != null ? refusal : AssetFields.malformed(set.getAsset(), time.formatLevel());
+    Outcome refusal = new LeaseHandler(tx).refusal(command.getLease().getTtlSeconds(), "", 1);
+    return refusal != null ? refusal : AssetFields.malformed(set.getAsset(), tx.formatLevel());
   }
 
-  private @Nullable Outcome refusal(RegisterSet command, EntryContext time) {
-    Outcome ofVm = new VmHeadUpdater(sql, time).refusal(command);
+  private @Nullable Outcome refusal(RegisterSet command) {
+    Outcome ofVm = new VmHeadUpdater(tx).refusal(command);
     if (ofVm != null) {
       return ofVm;
     }
     for (SetMember member : command.getMembersList()) {
-      if (AssetRows.outline(sql, member.getAssetId())
+      if (AssetRows.outline(tx.sql, member.getAssetId())
           .filter(
               asset ->
                   isMember(asset, member)
@@ -219,27 +201,28 @@ final class SetHandler {
       }
     }
     Map<Asset, String> owners =
-        new LinkedHashMap<>(Map.of(command.getSet().getAsset(), time.caller()));
+        new LinkedHashMap<>(Map.of(command.getSet().getAsset(), tx.caller()));
     Set<String> ids = new HashSet<>(Set.of(command.getSet().getAsset().getId()));
     for (RegisterAsset file : command.getFilesList()) {
       Asset asset = file.getAsset();
       if (!SetRows.isFile(asset)
           || !ids.add(asset.getId())
-          || AssetRows.exists(sql, asset.getId())) {
+          || AssetRows.exists(tx.sql, asset.getId())) {
         return Rejections.invalid(
             "files", "\"" + asset.getId() + "\" needs a new id, and the type of a set's file");
       }
-      Outcome refusal = AssetFields.malformed(asset, time.formatLevel());
+      Outcome refusal = AssetFields.malformed(asset, tx.formatLevel());
       refusal =
           refusal != null
               ? refusal
-              : assets.unprotected(file, blobs.reservation(file.getReservationId()), time);
+              : new AssetHandler(tx)
+                  .unprotected(file, tx.blobs().reservation(file.getReservationId()));
       if (refusal != null) {
         return refusal;
       }
-      owners.put(asset, time.caller());
+      owners.put(asset, tx.caller());
     }
-    return new QuotaAccounting(sql).refusal(owners, command, time);
+    return tx.quotas().refusal(owners, command);
   }
 
   /**

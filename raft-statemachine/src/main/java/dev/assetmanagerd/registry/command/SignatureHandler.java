@@ -15,20 +15,19 @@ import dev.assetmanagerd.log.v1.SignatureAdded;
 import dev.assetmanagerd.log.v1.SignaturesRemoved;
 import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.apply.ChangeCapture;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps the signatures of assets, without interpreting them. */
-public final class SignatureHandler {
+public record SignatureHandler(Transaction tx) {
 
   private static final int ID_CHARS = 16;
 
@@ -78,14 +77,6 @@ public final class SignatureHandler {
                   SignatureHandler::remove)),
           TABLES);
 
-  private final Sql sql;
-  private final ChangeCapture changes;
-
-  SignatureHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.changes = context.changes();
-  }
-
   /** The id by which a signature is removed. */
   public static String id(ByteString signature) {
     return Hashing.sha256().hashBytes(signature.toByteArray()).toString().substring(0, ID_CHARS);
@@ -96,13 +87,13 @@ public final class SignatureHandler {
     if (command.getSignature().isEmpty()) {
       return Rejections.invalid("signature", "must not be empty");
     }
-    if (AssetRows.findUnlessDeleting(sql, id).isEmpty()) {
+    if (AssetRows.findUnlessDeleting(tx.sql, id).isEmpty()) {
       return Rejections.assetNotFound("asset_id", id);
     }
     if (!add(id, command.getSignature())) {
       return tooMany(id);
     }
-    changes.signaturesChanged(id);
+    tx.changes().signaturesChanged(id);
     return ADDED;
   }
 
@@ -115,12 +106,12 @@ public final class SignatureHandler {
   }
 
   /** Returns a rejection if a registration would give the asset too many signatures; else null. */
-  @Nullable Outcome refusal(RegisterAsset command, EntryContext time) {
+  @Nullable Outcome refusal(RegisterAsset command) {
     Set<ByteString> all = carriedBy(command);
-    if (all.isEmpty() || !time.has(FormatFeature.SIGNATURE_LISTS)) {
+    if (all.isEmpty() || !tx.has(FormatFeature.SIGNATURE_LISTS)) {
       return null;
     }
-    all.addAll(of(sql, command.getAsset().getId()));
+    all.addAll(of(tx.sql, command.getAsset().getId()));
     return all.size() > AssetLimits.MAX_SIGNATURES ? tooMany(command.getAsset().getId()) : null;
   }
 
@@ -131,7 +122,7 @@ public final class SignatureHandler {
       return false;
     }
     String assetId = command.getAsset().getId();
-    of(sql, assetId).forEach(carried::remove);
+    of(tx.sql, assetId).forEach(carried::remove);
     carried.forEach(signature -> add(assetId, signature));
     return !carried.isEmpty();
   }
@@ -148,10 +139,10 @@ public final class SignatureHandler {
     if (command.getSignatureIdsCount() == 0) {
       return Rejections.invalid("signature_ids", "must not be empty");
     }
-    if (AssetRows.findUnlessDeleting(sql, assetId).isEmpty()) {
+    if (AssetRows.findUnlessDeleting(tx.sql, assetId).isEmpty()) {
       return Rejections.assetNotFound("asset_id", assetId);
     }
-    List<ByteString> present = of(sql, assetId);
+    List<ByteString> present = of(tx.sql, assetId);
     List<String> ids = present.stream().map(SignatureHandler::id).toList();
     if (!ids.containsAll(command.getSignatureIdsList())
         || !ids.containsAll(command.getRequiredIdsList())) {
@@ -161,25 +152,25 @@ public final class SignatureHandler {
           "the signatures of the asset \"" + assetId + "\" have changed; list them again");
     }
     // Renumber the remaining signatures, because the next one uses their count as its number.
-    sql.update(DELETE, assetId);
+    tx.sql.update(DELETE, assetId);
     present.stream()
         .filter(signature -> !command.getSignatureIdsList().contains(id(signature)))
         .forEach(signature -> add(assetId, signature));
-    changes.signaturesChanged(assetId);
+    tx.changes().signaturesChanged(assetId);
     return REMOVED;
   }
 
   /** Adds a signature if it is new. Returns false if the asset already has too many. */
   @CanIgnoreReturnValue
   boolean add(String assetId, ByteString signature) {
-    List<ByteString> present = of(sql, assetId);
+    List<ByteString> present = of(tx.sql, assetId);
     if (present.contains(signature)) {
       return true;
     }
     if (present.size() >= AssetLimits.MAX_SIGNATURES) {
       return false;
     }
-    sql.updateOne(INSERT, assetId, present.size(), signature.toByteArray());
+    tx.sql.updateOne(INSERT, assetId, present.size(), signature.toByteArray());
     return true;
   }
 

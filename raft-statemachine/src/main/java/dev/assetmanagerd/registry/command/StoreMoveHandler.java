@@ -9,13 +9,11 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.StoreState;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -23,7 +21,7 @@ import java.util.function.Consumer;
  * Applies the steps of a move to another store. No blob can be missed: the final step requires a
  * copy of every blob registered before it, and later registrations must name the new store.
  */
-final class StoreMoveHandler {
+record StoreMoveHandler(Transaction tx) {
   static final RegistryFeature<StoreMoveHandler> FEATURE =
       new RegistryFeature<>(
           StoreMoveHandler::new,
@@ -40,17 +38,8 @@ final class StoreMoveHandler {
                   StoreMoveHandler::move)),
           StoreRows.TABLES);
 
-  private final Sql sql;
-  private final BlobHandler blobs;
-
-  StoreMoveHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.blobs = new BlobHandler(context);
-  }
-
-  private Outcome move(MoveStore command, EntryContext time) {
-    StoreRows rows = new StoreRows(sql, time);
-    StoreState.Builder state = rows.state().toBuilder();
+  private Outcome move(MoveStore command) {
+    StoreState.Builder state = tx.store().state().toBuilder();
     String id = command.getId();
     boolean fits =
         state.hasRunning()
@@ -62,25 +51,25 @@ final class StoreMoveHandler {
     }
     switch (command.getStepCase()) {
       case BEGIN -> {
-        sql.update("DELETE FROM store_copies WHERE damaged");
+        tx.sql.update("DELETE FROM store_copies WHERE damaged");
         state.setMoveId(id).setRunning(command.getBegin());
       }
       case COPIED -> {
         MoveStore.Copy copy = command.getCopied();
-        sql.update(
+        tx.sql.update(
             "INSERT INTO store_copies VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET damaged = min(damaged, ?3)",
             copy.getLocation(),
             copy.getChecksum(),
             copy.getDamaged() ? 1 : 0);
       }
       case FINISH -> {
-        if (!rows.canFinish()) {
+        if (!tx.store().canFinish()) {
           return Rejections.rejected(
               Rejection.Rule.RULE_STORE_MOVE, "finish", "some bytes are not in the next store yet");
         }
-        recordWhatStaysBehind(time);
+        recordWhatStaysBehind();
         rewrite(state.getRunning().getSourceValue(), state.getRunning().getTargetValue());
-        new VmRows(sql, time).recoveryRecords().doubtAll();
+        tx.recoveryRecords().doubtAll();
         end(state.setStoreId(id).setFinished(state.getRunning()));
       }
       case ABORT -> end(state);
@@ -88,30 +77,31 @@ final class StoreMoveHandler {
         return Rejections.invalid("step", "the command has no step");
       }
     }
-    sql.update(
+    tx.sql.update(
         "INSERT OR REPLACE INTO store VALUES (?, ?)", 1, ProtobufColumns.encoded(state.build()));
     return Outcome.newBuilder().setStoreState(state).build();
   }
 
   private void end(StoreState.Builder state) {
     state.clearMoveId().clearRunning();
-    sql.update("DELETE FROM store_copies");
+    tx.sql.update("DELETE FROM store_copies");
   }
 
-  private void recordWhatStaysBehind(EntryContext time) {
+  private void recordWhatStaysBehind() {
     List<String> lost =
-        sql.list(
+        tx.sql.list(
             "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id",
             row -> row.text(1));
-    var unused = blobs.record(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build(), time);
+    var unused =
+        new BlobHandler(tx).record(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build());
     for (long number :
-        sql.list(
+        tx.sql.list(
             "SELECT number FROM store_copies JOIN deleted_assets USING (location, checksum) WHERE damaged",
             row -> row.integer(1))) {
       changeDeleted(number, asset -> asset.setStatus(AssetStatus.ASSET_STATUS_ERROR));
     }
-    sql.update("DELETE FROM former_uploads");
-    sql.update("INSERT INTO former_uploads SELECT id FROM uploads WHERE asset_id = ''");
+    tx.sql.update("DELETE FROM former_uploads");
+    tx.sql.update("INSERT INTO former_uploads SELECT id FROM uploads WHERE asset_id = ''");
   }
 
   /**
@@ -120,37 +110,39 @@ final class StoreMoveHandler {
    */
   private void rewrite(int source, int target) {
     // A deletion pending in one store must not remove the same location from another.
-    sql.update(
+    tx.sql.update(
         "DELETE FROM blob_tombstones WHERE backend <> ? OR (state = 1 AND location IN (SELECT location FROM ("
             + StoreRows.NEEDED
             + ")))",
         source);
-    sql.update("UPDATE blob_tombstones SET backend = ?", target);
+    tx.sql.update("UPDATE blob_tombstones SET backend = ?", target);
     // Uploads in progress restart with new reservations.
-    sql.update("DELETE FROM blob_reservations");
+    tx.sql.update("DELETE FROM blob_reservations");
     String others = " WHERE backend <> ?1 AND " + StoreRows.STORED;
     // Assigning the location to itself fires the trigger that notifies watchers.
-    sql.update("UPDATE assets SET backend = ?1, location = location" + others, target);
-    sql.update(
+    tx.sql.update("UPDATE assets SET backend = ?1, location = location" + others, target);
+    tx.sql.update(
         "INSERT INTO kept_blobs SELECT location, ?1, last_backup FROM kept_blobs"
             + others
             + " ON CONFLICT DO UPDATE SET last_backup = max(last_backup, excluded.last_backup)",
         target);
-    sql.update("DELETE FROM kept_blobs" + others, target);
+    tx.sql.update("DELETE FROM kept_blobs" + others, target);
     for (long number :
-        sql.list("SELECT number FROM deleted_assets" + others, row -> row.integer(1), target)) {
+        tx.sql.list("SELECT number FROM deleted_assets" + others, row -> row.integer(1), target)) {
       changeDeleted(number, asset -> asset.setBackendValue(target));
     }
   }
 
   private void changeDeleted(long number, Consumer<Asset.Builder> change) {
     byte[] stored =
-        sql.first("SELECT record FROM deleted_assets WHERE number = ?", row -> row.bytes(1), number)
+        tx.sql
+            .first(
+                "SELECT record FROM deleted_assets WHERE number = ?", row -> row.bytes(1), number)
             .orElseThrow();
     DeletedRecord.Builder record =
         ProtobufColumns.decoded(DeletedRecord.parser(), stored).toBuilder();
     change.accept(record.getAssetBuilder());
-    sql.updateOne(
+    tx.sql.updateOne(
         "UPDATE deleted_assets SET backend = ?, record = ? WHERE number = ?",
         record.getAsset().getBackendValue(),
         ProtobufColumns.encoded(record.build()),

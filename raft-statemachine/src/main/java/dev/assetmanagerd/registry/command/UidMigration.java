@@ -5,8 +5,8 @@ import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.legacy.LegacyErasureRows;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Tables;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
 import java.util.Map;
@@ -17,11 +17,11 @@ import java.util.Map;
  *
  * <p>All other commands wait for this, so it reads each table once, and keeps no rows on the heap.
  */
-record UidMigration(VmRows vms) {
+record UidMigration(Tables tables) {
   private static final int PAGE = 1000;
 
   void run() {
-    Sql sql = vms.sql();
+    Sql sql = tables.sql;
     storeDerivedRecords();
     sql.execute(
         "CREATE TABLE present_uids (name TEXT PRIMARY KEY, uid TEXT NOT NULL) STRICT, WITHOUT ROWID");
@@ -60,17 +60,16 @@ record UidMigration(VmRows vms) {
     for (List<String> names = withoutRecord("");
         !names.isEmpty();
         names = withoutRecord(names.get(names.size() - 1))) {
-      names.forEach(name -> vms.put(name, vms.get(name).toBuilder()));
+      names.forEach(name -> tables.vms().put(name, tables.vms().get(name).toBuilder()));
     }
   }
 
   private List<String> withoutRecord(String after) {
-    return vms.sql()
-        .list(
-            "SELECT name FROM vms WHERE name > ? AND length(record) = 0 ORDER BY name LIMIT ?",
-            row -> row.text(1),
-            after,
-            PAGE);
+    return tables.sql.list(
+        "SELECT name FROM vms WHERE name > ? AND length(record) = 0 ORDER BY name LIMIT ?",
+        row -> row.text(1),
+        after,
+        PAGE);
   }
 
   /**
@@ -78,49 +77,45 @@ record UidMigration(VmRows vms) {
    */
   private void fill(String table, Runnable insertRows) {
     List<Map.Entry<String, String>> indexes =
-        vms.sql()
-            .list(
-                "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = ? AND sql NOTNULL",
-                row -> Map.entry(row.text(1), row.text(2)),
-                table);
-    indexes.forEach(index -> vms.sql().execute("DROP INDEX " + index.getKey()));
+        tables.sql.list(
+            "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = ? AND sql NOTNULL",
+            row -> Map.entry(row.text(1), row.text(2)),
+            table);
+    indexes.forEach(index -> tables.sql.execute("DROP INDEX " + index.getKey()));
     insertRows.run();
-    indexes.forEach(index -> vms.sql().execute(index.getValue()));
+    indexes.forEach(index -> tables.sql.execute(index.getValue()));
   }
 
   private void addPresentUid(String name, VmRecord vm) {
     if (VmRows.hasExisted(vm)) {
-      vms.sql().updateOne("INSERT INTO present_uids VALUES (?, ?)", name, VmRows.uid(name, vm));
+      tables.sql.updateOne("INSERT INTO present_uids VALUES (?, ?)", name, VmRows.uid(name, vm));
     }
   }
 
   private void addDeletedSet(long number, DeletedRecord set) {
     String name = set.getSnapshot().getVm();
     if (!name.isEmpty()
-        && vms.sql()
-                .update(
-                    "INSERT INTO deleted_saves SELECT ?, name, uid FROM present_uids WHERE name = ?",
-                    number,
-                    name)
+        && tables.sql.update(
+                "INSERT INTO deleted_saves SELECT ?, name, uid FROM present_uids WHERE name = ?",
+                number,
+                name)
             == 0) {
-      new DeletedAssetRows(vms.sql(), vms.formatLevel(), vms.clockMillis())
-          .addSave(number, name, vms.uid(name));
+      tables.deleted().addSave(number, name, tables.vms().uid(name));
     }
   }
 
   private void addErasure(Erasure erasure) {
     String name = erasure.getName();
-    VmRecord vm = vms.get(name);
+    VmRecord vm = tables.vms().get(name);
     boolean survived =
         !LegacyErasureRows.covers(erasure, vm) && erasure.getUid().equals(VmRows.uid(name, vm));
     if (!erasure.getUid().isEmpty() && !survived) {
-      vms.sql()
-          .update(
-              "INSERT INTO vm_uids VALUES (?1, ?2, ?3, ?4, x'') ON CONFLICT DO UPDATE SET erasure = ?3 WHERE name = ?2",
-              erasure.getUid(),
-              name,
-              erasure.getNumber(),
-              vms.clockMillis());
+      tables.sql.update(
+          "INSERT INTO vm_uids VALUES (?1, ?2, ?3, ?4, x'') ON CONFLICT DO UPDATE SET erasure = ?3 WHERE name = ?2",
+          erasure.getUid(),
+          name,
+          erasure.getNumber(),
+          tables.clockMillis());
     }
   }
 }

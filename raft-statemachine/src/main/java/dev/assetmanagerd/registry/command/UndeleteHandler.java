@@ -19,23 +19,15 @@ import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.ReadContext;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetAvailability;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
-import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
-import dev.assetmanagerd.registry.table.blob.DigestRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
-import dev.assetmanagerd.registry.table.vm.SaveRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -43,7 +35,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Retains deleted assets for a while, and undeletes or purges them. */
-final class UndeleteHandler {
+record UndeleteHandler(Transaction tx) {
 
   /**
    * The tables for deleted assets. The {@code record} column holds a {@link DeletedRecord}; the
@@ -103,43 +95,27 @@ final class UndeleteHandler {
                   UndeleteHandler::purge)),
           TABLES);
 
-  private final Sql sql;
-  private final RegistryCounters counters;
-  private final AssetHandler assets;
-  private final QuotaAccounting quotas;
-
-  private final SignatureHandler signatures;
-
-  UndeleteHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.counters = context.counters();
-    this.assets = new AssetHandler(context);
-    this.quotas = new QuotaAccounting(sql);
-
-    this.signatures = new SignatureHandler(context);
-  }
-
   /** Records all that is needed to bring back an asset that is about to be purged. */
-  void keep(Asset asset, MarkDeleting command, EntryContext time) {
+  void keep(Asset asset, MarkDeleting command) {
     DeletedRecord.Builder record =
-        new AssetRecoveryMetadata(new ReadContext(sql, time.formatLevel(), time.clockMillis()))
+        new AssetRecoveryMetadata(tx)
             .of(asset)
-            .setDeletedAt(time.wallSeconds())
-            .setDeletedBy(time.caller())
+            .setDeletedAt(tx.wallSeconds())
+            .setDeletedBy(tx.caller())
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
             .setCollection(command.getCollection());
 
-    new DeletedAssetRows(sql, time).add(record.build(), time.after(command.getUndeleteMillis()));
+    tx.deleted().add(record.build(), tx.after(command.getUndeleteMillis()));
   }
 
   /**
    * Undeletes an asset, and a set's deleted members with it. This counts as use, or the next
    * garbage collection would delete the asset again.
    */
-  Outcome undelete(UndeleteAsset command, EntryContext time) {
+  Outcome undelete(UndeleteAsset command) {
     String id = command.getAssetId();
-    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
-    DeletedAssetRows.Deletion deletion = rows.deletion(id, command.getNumber()).orElse(null);
+    DeletedAssetRows.Deletion deletion =
+        tx.deleted().deletion(id, command.getNumber()).orElse(null);
     if (deletion == null) {
       return Rejections.rejected(
           Rule.RULE_ASSET_NOT_FOUND,
@@ -149,7 +125,7 @@ final class UndeleteHandler {
                   id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
     }
     SnapshotRecord snapshot = deletion.record().getSnapshot();
-    VmRecord vm = new VmRows(sql, time).get(snapshot.getVm());
+    VmRecord vm = tx.vms().get(snapshot.getVm());
     if (vm.getManaged() && vm.getDeleted() && snapshot.getNumber() >= vm.getFirstNumber()) {
       return Rejections.rejected(
           Rule.RULE_VM_STATE,
@@ -157,21 +133,20 @@ final class UndeleteHandler {
           "\"%s\" is a save of the deleted VM \"%s\"; use \"vm undelete\""
               .formatted(id, snapshot.getVm()));
     }
-    return undelete(deletion, time);
+    return undelete(deletion);
   }
 
-  Outcome undelete(DeletedAssetRows.Deletion deletion, EntryContext time) {
+  Outcome undelete(DeletedAssetRows.Deletion deletion) {
     String id = deletion.record().getAsset().getId();
-    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
-    if (AssetRows.find(sql, id).isPresent()) {
+    if (AssetRows.find(tx.sql, id).isPresent()) {
       return Rejections.rejected(
           Rule.RULE_ASSET_EXISTS, "asset_id", "another asset has the id \"" + id + "\" now");
     }
     List<DeletedAssetRows.Deletion> all = new ArrayList<>();
     for (SetMember member : deletion.record().getMembersList()) {
-      Optional<Asset.Builder> live = AssetRows.find(sql, member.getAssetId());
+      Optional<Asset.Builder> live = AssetRows.find(tx.sql, member.getAssetId());
       Optional<DeletedAssetRows.Deletion> deleted =
-          live.isPresent() ? Optional.empty() : rows.deletion(member);
+          live.isPresent() ? Optional.empty() : tx.deleted().deletion(member);
       if (live.or(() -> deleted.map(found -> found.record().getAsset().toBuilder()))
           .filter(asset -> SetHandler.isMember(asset, member))
           .isEmpty()) {
@@ -186,55 +161,52 @@ final class UndeleteHandler {
     all.add(deletion);
     Map<Asset, String> owners = new LinkedHashMap<>();
     all.forEach(one -> owners.put(one.record().getAsset(), one.record().getOwner()));
-    Outcome refusal = quotas.refusal(owners, RegisterSet.getDefaultInstance(), time);
+    Outcome refusal = tx.quotas().refusal(owners, RegisterSet.getDefaultInstance());
     if (refusal != null) {
       return refusal;
     }
     AssetUndeleted.Builder last = AssetUndeleted.newBuilder();
     for (DeletedAssetRows.Deletion one : all) {
-      rows.remove(one);
-      last.setAsset(restore(one.record(), time));
+      tx.deleted().remove(one);
+      last.setAsset(restore(one.record()));
     }
     return Outcome.newBuilder().setAssetUndeleted(last).build();
   }
 
   @CanIgnoreReturnValue
-  Asset restore(DeletedRecord record, EntryContext time) {
+  Asset restore(DeletedRecord record) {
     Asset asset =
         record.getAsset().toBuilder()
-            .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), time.wallSeconds()))
+            .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), tx.wallSeconds()))
             .build();
     String id = asset.getId();
-    assets.restore(asset, record.getOwner(), time);
-    LabelRows.setRevision(sql, id, record.getLabelRevision());
-    new DigestRows(sql, time.formatLevel()).put(asset.getChecksum(), record.getSparseDigest());
-    PullRows.addMetadata(sql, id, record.getMetadata());
-    record.getSignaturesList().forEach(signature -> signatures.add(id, signature));
-    record
-        .getMembersList()
-        .forEach(member -> new SetRows(sql, time.formatLevel()).add(id, member.getAssetId()));
+    new AssetHandler(tx).restore(asset, record.getOwner());
+    LabelRows.setRevision(tx.sql, id, record.getLabelRevision());
+    tx.digests().put(asset.getChecksum(), record.getSparseDigest());
+    PullRows.addMetadata(tx.sql, id, record.getMetadata());
+    record.getSignaturesList().forEach(signature -> new SignatureHandler(tx).add(id, signature));
+    record.getMembersList().forEach(member -> tx.sets().add(id, member.getAssetId()));
     if (record.hasSnapshot()) {
-      new SaveRows(sql, time).restore(id, record.getSnapshot());
+      tx.saves().restore(id, record.getSnapshot());
     }
-    if (new SetRows(sql, time.formatLevel()).lacksMember(id)) {
-      new AssetAvailability(sql, counters, time.formatLevel()).lose(id);
+    if (tx.sets().lacksMember(id)) {
+      tx.availability().lose(id);
       return asset.toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR).build();
     }
     return asset;
   }
 
-  Outcome purge(PurgeDeleted command, EntryContext time) {
+  Outcome purge(PurgeDeleted command) {
     int limit = command.getLimit();
     if (limit < 1) {
       return Rejections.invalid("limit", limit + " is not 1 or more");
     }
-    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
-    List<DeletedAssetRows.Deletion> found = rows.toPurge(command, limit + 1L);
+    List<DeletedAssetRows.Deletion> found = tx.deleted().toPurge(command, limit + 1L);
     DeletedPurged.Builder purged = DeletedPurged.newBuilder().setMore(found.size() > limit);
     for (DeletedAssetRows.Deletion deletion : found.subList(0, Math.min(limit, found.size()))) {
-      purge(rows, deletion, time);
+      purge(deletion);
       if (!command.getAssetId().isEmpty()) {
-        purgeFiles(rows, deletion, time);
+        purgeFiles(deletion);
       }
       purged.addAssetIds(deletion.record().getAsset().getId());
     }
@@ -244,31 +216,31 @@ final class UndeleteHandler {
   /**
    * Purges all deleted assets with this id. Returns whether any could still have been undeleted.
    */
-  boolean purgeAllOf(String id, EntryContext time) {
-    DeletedAssetRows rows = new DeletedAssetRows(sql, time);
-    boolean any = rows.deletion(id, 0).isPresent();
-    for (DeletedAssetRows.Deletion deletion : rows.ofId(id, Long.MAX_VALUE)) {
-      purge(rows, deletion, time);
-      purgeFiles(rows, deletion, time);
+  boolean purgeAllOf(String id) {
+    boolean any = tx.deleted().deletion(id, 0).isPresent();
+    for (DeletedAssetRows.Deletion deletion : tx.deleted().ofId(id, Long.MAX_VALUE)) {
+      purge(deletion);
+      purgeFiles(deletion);
     }
     return any;
   }
 
   /** Purges the deleted files of a purged set, unless another deleted set needs them. */
-  private void purgeFiles(DeletedAssetRows rows, DeletedAssetRows.Deletion set, EntryContext time) {
+  private void purgeFiles(DeletedAssetRows.Deletion set) {
     for (SetMember member : set.record().getMembersList()) {
-      rows.deletion(member)
+      tx.deleted()
+          .deletion(member)
           .filter(
               file ->
                   SetRows.isFile(file.record().getAsset())
-                      && !rows.isInDeletedSet(member.getAssetId()))
-          .ifPresent(file -> purge(rows, file, time));
+                      && !tx.deleted().isInDeletedSet(member.getAssetId()))
+          .ifPresent(file -> purge(file));
     }
   }
 
-  void purge(DeletedAssetRows rows, DeletedAssetRows.Deletion deletion, EntryContext time) {
+  void purge(DeletedAssetRows.Deletion deletion) {
     Asset asset = deletion.record().getAsset();
-    rows.remove(deletion);
-    new BlobRelease(sql, time).condemnUnlessNeeded(asset);
+    tx.deleted().remove(deletion);
+    new BlobRelease(tx).condemnUnlessNeeded(asset);
   }
 }

@@ -17,12 +17,10 @@ import dev.assetmanagerd.log.v1.UploadState;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.AssetSizeLimit;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.blob.UploadRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * deletes parts from the store. The caller who closes an upload does, and a cleanup finds parts
  * without an open upload.
  */
-public final class UploadHandler {
+public record UploadHandler(Transaction tx) {
   /** Maximum number of open uploads in the cluster. */
   public static final int OPEN_MAX = 1_000;
 
@@ -100,51 +98,40 @@ public final class UploadHandler {
                   UploadHandler::close)),
           List.of());
 
-  private final Sql sql;
-  private final UploadRows rows;
-  private final QuotaAccounting quotas;
-
-  UploadHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.rows = new UploadRows(sql);
-    this.quotas = new QuotaAccounting(sql);
-  }
-
-  Outcome open(OpenUpload command, EntryContext time) {
+  Outcome open(OpenUpload command) {
     Outcome malformed = malformed(command);
     if (malformed == null) {
-      malformed = tooLarge(command, time.formatLevel());
+      malformed = tooLarge(command, tx.formatLevel());
     }
     if (malformed != null) {
       return malformed;
     }
-    if (sql.first(EXISTS, row -> true, command.getUploadId()).isPresent()) {
+    if (tx.sql.first(EXISTS, row -> true, command.getUploadId()).isPresent()) {
       return Rejections.invalid(
           "upload_id", "the upload \"" + command.getUploadId() + "\" exists already");
     }
-    if (sql.integer(COUNT, time.clockMillis()) >= OPEN_MAX) {
+    if (tx.sql.integer(COUNT, tx.clockMillis()) >= OPEN_MAX) {
       return Rejections.rejected(
           Rule.RULE_TOO_MANY_UPLOADS,
           "",
           OPEN_MAX + " uploads are open already; try again when some of them have ended");
     }
-    long expiresAt = time.after(command.getTtlMillis());
+    long expiresAt = tx.after(command.getTtlMillis());
     Outcome exceeded =
         command.hasQuota()
-            ? quotas
+            ? tx.quotas()
                 .reserve(
                     ReserveQuota.newBuilder()
                         .setReservationId(command.getUploadId())
                         .setClaim(command.getQuota())
                         .setTtlMillis(command.getTtlMillis())
-                        .build(),
-                    time)
+                        .build())
                 .refusal()
             : null;
     if (exceeded != null) {
       return exceeded;
     }
-    sql.updateOne(
+    tx.sql.updateOne(
         INSERT,
         command.getUploadId(),
         command.getMetadata().toByteArray(),
@@ -155,16 +142,16 @@ public final class UploadHandler {
         command.getDigestState().toByteArray(),
         expiresAt);
     return Outcome.newBuilder()
-        .setUploadOpened(UploadOpened.newBuilder().setUpload(now(command.getUploadId(), time)))
+        .setUploadOpened(UploadOpened.newBuilder().setUpload(now(command.getUploadId())))
         .build();
   }
 
-  Outcome append(AppendUpload command, EntryContext time) {
+  Outcome append(AppendUpload command) {
     Outcome malformed = malformed(command);
     if (malformed != null) {
       return malformed;
     }
-    Optional<UploadRows.Found> found = rows.find(command.getUploadId(), time.clockMillis());
+    Optional<UploadRows.Found> found = tx.uploads().withPartCount(command.getUploadId());
     if (found.isEmpty() || !found.get().isOpen()) {
       return notFound(command.getUploadId());
     }
@@ -183,38 +170,39 @@ public final class UploadHandler {
       return full;
     }
     long end = upload.getOffset() + command.getSizeBytes();
-    long expiresAt = time.after(upload.getTtlMillis());
-    Outcome exceeded = quotas.grown(command.getUploadId(), end, expiresAt, time);
+    long expiresAt = tx.after(upload.getTtlMillis());
+    Outcome exceeded = tx.quotas().grown(command.getUploadId(), end, expiresAt);
     if (exceeded != null) {
       return exceeded;
     }
-    sql.updateOne(
+    tx.sql.updateOne(
         INSERT_PART,
         command.getUploadId(),
         command.getOffset(),
         command.getSizeBytes(),
         command.getPartId());
-    sql.updateOne(
+    tx.sql.updateOne(
         APPEND, end, command.getDigestState().toByteArray(), expiresAt, command.getUploadId());
-    return appended(now(command.getUploadId(), time));
+    return appended(now(command.getUploadId()));
   }
 
   /** Aborts an open upload. A completed upload is left unchanged. */
-  Outcome close(CloseUpload command, EntryContext time) {
+  Outcome close(CloseUpload command) {
     boolean open =
-        rows.find(command.getUploadId(), time.clockMillis())
+        tx.uploads()
+            .withPartCount(command.getUploadId())
             .filter(UploadRows.Found::isOpen)
             .isPresent();
     if (open) {
-      sql.updateOne(DELETE, command.getUploadId());
-      quotas.release(command.getUploadId(), time);
+      tx.sql.updateOne(DELETE, command.getUploadId());
+      tx.quotas().release(command.getUploadId());
     }
     return Outcome.newBuilder().setUploadClosed(UploadClosed.newBuilder().setClosed(open)).build();
   }
 
   /** The reason why an upload cannot become this asset; null if it can. */
-  @Nullable Outcome refusal(String uploadId, Asset wanted, EntryContext time) {
-    Optional<UploadRows.Found> found = rows.find(uploadId, time.clockMillis());
+  @Nullable Outcome refusal(String uploadId, Asset wanted) {
+    Optional<UploadRows.Found> found = tx.uploads().withPartCount(uploadId);
     if (found.isEmpty() || !found.get().isOpen()) {
       return notFound(uploadId);
     }
@@ -226,20 +214,19 @@ public final class UploadHandler {
   }
 
   /** The asset that a completed upload has become. */
-  Optional<String> assetOf(String uploadId, EntryContext time) {
-    return rows.find(uploadId, time.clockMillis())
-        .map(found -> found.state().getAssetId())
-        .filter(id -> !id.isEmpty());
+  Optional<String> assetOf(String uploadId) {
+    return tx.uploads().find(uploadId).map(UploadState::getAssetId).filter(id -> !id.isEmpty());
   }
 
   /** Marks an open upload as completed. */
-  void complete(String uploadId, String assetId, EntryContext time) {
-    sql.updateOne(COMPLETE, assetId, time.after(COMPLETED_MILLIS), uploadId);
-    sql.update(DELETE_PARTS, uploadId);
+  void complete(String uploadId, String assetId) {
+    tx.sql.updateOne(COMPLETE, assetId, tx.after(COMPLETED_MILLIS), uploadId);
+    tx.sql.update(DELETE_PARTS, uploadId);
   }
 
   private boolean isRepeated(AppendUpload command) {
-    return sql.first(
+    return tx.sql
+        .first(
             SAME_PART,
             row -> true,
             command.getUploadId(),
@@ -249,8 +236,8 @@ public final class UploadHandler {
         .isPresent();
   }
 
-  private UploadState now(String uploadId, EntryContext time) {
-    return rows.find(uploadId, time.clockMillis()).orElseThrow().state();
+  private UploadState now(String uploadId) {
+    return tx.uploads().find(uploadId).orElseThrow();
   }
 
   private static Outcome appended(UploadState upload) {

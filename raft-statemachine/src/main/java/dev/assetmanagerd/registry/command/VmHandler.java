@@ -14,15 +14,13 @@ import dev.assetmanagerd.log.v1.VmChanged;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.ScaleIndexes;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.search.AssetListing;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -34,7 +32,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Edits, deletes, undeletes and imports VMs. */
-final class VmHandler {
+record VmHandler(Transaction tx) {
   static final RegistryFeature<VmHandler> FEATURE =
       new RegistryFeature<>(
           VmHandler::new,
@@ -60,14 +58,6 @@ final class VmHandler {
                   AuditEventDefinition.id(ImportVm::getName),
                   VmHandler::importVm)),
           List.of(VmRows.TABLE, VmRows.LABELS, ScaleIndexes.TABLE));
-
-  private final Sql sql;
-  private final UndeleteHandler undeletes;
-
-  VmHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.undeletes = new UndeleteHandler(context);
-  }
 
   static Outcome changed(List<String> warnings) {
     return Outcome.newBuilder()
@@ -117,16 +107,16 @@ final class VmHandler {
         : null;
   }
 
-  static VmRecord.Builder create(VmRows vms, String name, VmOptions options, EntryContext time) {
-    VmRecord.Builder vm = vms.begin(name, time.wallSeconds());
+  VmRecord.Builder create(String name, VmOptions options) {
+    VmRecord.Builder vm = tx.vms().begin(name, tx.wallSeconds());
     return vm.setManaged(true)
         .setRevision(vm.getFirstNumber())
         .setDeletedRevision(vm.getFirstNumber())
         .setOptions(VmOptions.newBuilder().setKeep(VmRows.DEFAULT_KEEP).mergeFrom(options));
   }
 
-  private Outcome edit(EditVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome edit(EditVm command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     Outcome refusal = refusal(vms, name, command);
     if (refusal != null) {
@@ -203,8 +193,8 @@ final class VmHandler {
         .setHost(edit.hasHost() ? edit.getHost() : vm.getHost());
   }
 
-  Outcome remove(RemoveVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  Outcome remove(RemoveVm command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     Optional<VmRecord> vm = vms.live(name);
     if (vm.isEmpty()) {
@@ -226,15 +216,15 @@ final class VmHandler {
   /**
    * Undeletes a VM. Its latest save must still be restorable; older saves may already be purged.
    */
-  private Outcome undelete(UndeleteVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome undelete(UndeleteVm command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     Outcome taken = taken(vms, name);
     if (taken != null) {
       return taken;
     }
     VmRecord vm = vms.get(name);
-    if (new ErasedVms(sql, time).isErased(name, vm)) {
+    if (new ErasedVms(tx).isErased(name, vm)) {
       return Rejections.rejected(
           Rule.RULE_VM_NOT_FOUND,
           "name",
@@ -257,13 +247,13 @@ final class VmHandler {
         continue;
       }
       Outcome outcome =
-          new DeletedAssetRows(sql, time)
+          tx.deleted()
               .deletion(id, 0)
               .filter(
                   found ->
                       found.record().getSnapshot().getVm().equals(name)
                           && found.record().getSnapshot().getNumber() == save.getKey())
-              .map(found -> undeletes.undelete(found, time))
+              .map(found -> new UndeleteHandler(tx).undelete(found))
               .orElseGet(
                   () ->
                       Rejections.rejected(
@@ -280,8 +270,8 @@ final class VmHandler {
     return about(vms, name, changed(warnings));
   }
 
-  private Outcome importVm(ImportVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome importVm(ImportVm command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     Outcome taken = taken(vms, name);
     if (taken != null) {
@@ -297,7 +287,7 @@ final class VmHandler {
             "snapshot_ids", "\"" + id + "\" is no snapshot, or belongs to a VM");
       }
     }
-    VmRecord.Builder vm = create(vms, name, command.getOptions(), time).clearWritesRecorded();
+    VmRecord.Builder vm = create(name, command.getOptions()).clearWritesRecorded();
     for (String id : Lists.reverse(ids)) {
       SnapshotRecord snapshot = vms.snapshots().find(id).orElseThrow();
       vms.snapshots().remove(id);

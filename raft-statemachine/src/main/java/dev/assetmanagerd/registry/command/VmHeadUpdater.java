@@ -8,15 +8,12 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.blob.BlobWriters;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.ReportedSave;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.util.List;
@@ -24,9 +21,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Updates a VM's record when a new save is registered as its head. */
-record VmHeadUpdater(Sql sql, EntryContext time) {
+record VmHeadUpdater(Transaction tx) {
   @Nullable Outcome refusal(RegisterSet command) {
-    VmRows vms = new VmRows(sql, time);
+    VmRows vms = tx.vms();
     String name = command.getSnapshot().getVm();
     if (command.getHead().hasCreate()) {
       return VmHandler.taken(vms, name);
@@ -57,12 +54,12 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
   }
 
   void add(String id, RegisterSet command) {
-    VmRows vms = new VmRows(sql, time);
+    VmRows vms = tx.vms();
     SaveRows snapshots = vms.snapshots();
     SnapshotRecord snapshot = withImage(snapshots, command);
     String name = snapshot.getVm();
     List<String> replaced = snapshots.replacedBy(command);
-    if (name.isEmpty() || !time.has(FormatFeature.VMS)) {
+    if (name.isEmpty() || !tx.has(FormatFeature.VMS)) {
       replaced.forEach(old -> snapshots.setKept(old, false));
       var unused = snapshots.append(id, snapshot, 0);
       snapshots.applyTtl(name);
@@ -83,13 +80,12 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
   /** Makes the uploaded blobs those of the VM's save. */
   private void takeBlobs(String name, VmRecord.Builder vm, RegisterSet command) {
     String uid = VmRows.uid(name, vm);
-    BlobWriters writers = new BlobWriters(sql, time);
     for (RegisterAsset part : Iterables.concat(List.of(command.getSet()), command.getFilesList())) {
       String location = part.getAsset().getLocation();
-      new ErasureRows(sql, time).removeFormer(name, uid, location);
-      if (time.has(FormatFeature.BLOB_WRITERS)) {
-        writers.created(location, name, uid);
-        if (SetRows.isFile(part.getAsset()) && !writers.wrote(uid, location)) {
+      tx.erasures().removeFormer(name, uid, location);
+      if (tx.has(FormatFeature.BLOB_WRITERS)) {
+        tx.writers().created(location, name, uid);
+        if (SetRows.isFile(part.getAsset()) && !tx.writers().wrote(uid, location)) {
           vm.clearWritesRecorded();
         }
       }
@@ -105,7 +101,7 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
         command.getSnapshot().toBuilder()
             .setImage(command.getHead().getImage())
             .setMemoryDropped(command.getHead().getClaim() != 0);
-    if (command.getClaim() != 0 && time.has(FormatFeature.VM_IDENTITY)) {
+    if (command.getClaim() != 0 && tx.has(FormatFeature.VM_IDENTITY)) {
       snapshots
           .newest(snapshot.getVm())
           .flatMap(snapshots::find)
@@ -140,10 +136,11 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
   private VmRecord.Builder changed(VmRows vms, String name, RegisterSet command) {
     NewHead head = command.getHead();
     if (head.hasCreate()) {
-      return VmHandler.create(vms, name, head.getCreate(), time)
+      return new VmHandler(tx)
+          .create(name, head.getCreate())
           .setHost(head.getEdit().getHost())
           .setOrigin(
-              time.has(FormatFeature.VM_ORIGINS)
+              tx.has(FormatFeature.VM_ORIGINS)
                   ? origin(vms, command.getSnapshot().getParent())
                   : "");
     }
@@ -163,7 +160,7 @@ record VmHeadUpdater(Sql sql, EntryContext time) {
     return vms.find(name)
         .filter(vm -> !vm.getDeleted())
         .map(VmRecord::toBuilder)
-        .orElseGet(() -> vms.begin(name, time.wallSeconds()))
+        .orElseGet(() -> vms.begin(name, tx.wallSeconds()))
         .setOptions(
             VmOptions.newBuilder()
                 .setKeep(Math.max(1, command.getKeep()))

@@ -11,24 +11,21 @@ import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.model.VmVersionVector;
-import dev.assetmanagerd.registry.sql.ReadContext;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.registry.table.vm.VmVersionVectorRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 
 /**
  * Replaces a VM's state with the result of merging the registry and its recovery records. A large
  * state arrives in several commands, and takes effect atomically with the last one.
  */
-final class VmMergeHandler {
+record VmMergeHandler(Transaction tx) {
   static final RegistryFeature<VmMergeHandler> FEATURE =
       new RegistryFeature<>(
           VmMergeHandler::new,
@@ -48,28 +45,19 @@ final class VmMergeHandler {
                   "TIB",
                   "CREATE TABLE vm_merges (name TEXT NOT NULL, number INTEGER NOT NULL, piece BLOB NOT NULL, PRIMARY KEY (name, number)) STRICT")));
 
-  private final Sql sql;
-  private final RecoveryHandler recovery;
-
-  VmMergeHandler(HandlerContext context) {
-    this.sql = context.sql();
-    this.recovery = new RecoveryHandler(context);
-  }
-
-  private Outcome merge(MergeVm command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome merge(MergeVm command) {
     String name = command.getName();
-    if (!new StoreRows(sql, time).state().getStoreId().equals(command.getStoreId())) {
+    if (!tx.store().state().getStoreId().equals(command.getStoreId())) {
       return Rejections.rejected(
           Rule.RULE_STORE_LEFT, "store_id", "the cluster has moved to another store");
     }
-    if (vms.recoveryRecords().state(name).map(RecoveryRecordRows.State::sequence).orElse(0L)
+    if (tx.recoveryRecords().state(name).map(RecoveryRecordRows.State::sequence).orElse(0L)
         != command.getExpectedSequence()) {
       return Rejections.rejected(
           Rule.RULE_CHANGED, "expected_sequence", "the VM \"" + name + "\" has changed meanwhile");
     }
     if (command.getSha256().isEmpty()) {
-      sql.update(
+      tx.sql.update(
           "INSERT OR REPLACE INTO vm_merges VALUES (?, ?, ?)",
           name,
           command.getNumber(),
@@ -93,26 +81,25 @@ final class VmMergeHandler {
       return Rejections.invalid(
           "piece", "the record must have the VM's name and its latest sequence number");
     }
-    Outcome malformed = RecoveryHandler.malformed(record, time);
+    Outcome malformed = new RecoveryHandler(tx).malformed(record);
     if (malformed != null) {
       return malformed;
     }
-    if (record.getSavesCount() > 0 && new ErasedVms(sql, time).covers(record)) {
+    if (record.getSavesCount() > 0 && new ErasedVms(tx).covers(record)) {
       return Rejections.rejected(Rule.RULE_CHANGED, "name", "the VM \"" + name + "\" was erased");
     }
-    new FormerBlobLists(new ReadContext(sql, time.formatLevel(), time.clockMillis()))
-        .recover(record);
-    sql.update("DELETE FROM vm_merges WHERE name = ?", name);
-    replace(vms, record, time);
+    new FormerBlobLists(tx).recover(record);
+    tx.sql.update("DELETE FROM vm_merges WHERE name = ?", name);
+    replace(record);
     if (command.getChanged()) {
-      vms.recoveryRecords().changed(name);
+      tx.recoveryRecords().changed(name);
     }
     return VmHandler.changed(List.of());
   }
 
   private byte[] assemble(MergeVm last) {
     List<ByteString> earlier =
-        sql.list(
+        tx.sql.list(
             "SELECT piece FROM vm_merges WHERE name = ? AND number < ? ORDER BY number",
             row -> ByteString.copyFrom(row.bytes(1)),
             last.getName(),
@@ -120,7 +107,8 @@ final class VmMergeHandler {
     return ByteString.copyFrom(earlier).concat(last.getPiece()).toByteArray();
   }
 
-  private void replace(VmRows vms, VmNote record, EntryContext time) {
+  private void replace(VmNote record) {
+    VmRows vms = tx.vms();
     String name = record.getName();
     VmRecord old = vms.get(name);
     VmRecord.Builder vm = record.getRecord().toBuilder();
@@ -128,9 +116,9 @@ final class VmMergeHandler {
     if (!(old.getDeleted() && vm.getDeleted() && old.getRevision() == vm.getRevision())) {
       vms.snapshots().expire(name);
     }
-    recovery.addSaves(record, time);
+    new RecoveryHandler(tx).addSaves(record);
     if (vm.getDeleted()) {
-      vms.put(name, vm.setEndsAt(time.clockMillis()));
+      vms.put(name, vm.setEndsAt(tx.clockMillis()));
     } else {
       // Recovery records omit the status that hosts report. Keep it if the VM's run is the same.
       if (old.getClaim() == vm.getClaim() && old.getLastList().equals(vm.getLastList())) {

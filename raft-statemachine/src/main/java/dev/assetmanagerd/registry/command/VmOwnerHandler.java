@@ -10,12 +10,11 @@ import dev.assetmanagerd.log.v1.VmChanged;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.ReportedSave;
 import java.util.ArrayList;
@@ -25,7 +24,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Gives each VM at most one owner. The messages of hosts may come late, or twice. */
-final class VmOwnerHandler {
+record VmOwnerHandler(Transaction tx) {
   private static final int MAX_PENDING = 64;
   private static final int MAX_FORMER_OWNERS = 16;
 
@@ -50,30 +49,24 @@ final class VmOwnerHandler {
                   VmOwnerHandler::force)),
           List.of());
 
-  private final Sql sql;
-
-  VmOwnerHandler(HandlerContext context) {
-    this.sql = context.sql();
-  }
-
   /**
    * Applies a host's claim, report or release. A failed claim is recorded instead of rejected, so
    * that a duplicate cannot succeed later.
    */
-  private Outcome sync(SyncVm command, EntryContext time) {
+  private Outcome sync(SyncVm command) {
     HostState state = command.getState();
     if (state.getName().isEmpty()
         || state.getOwner().getHost().isEmpty()
         || (state.getClaim() == 0 && state.getStep() != HostState.Step.STEP_REPORT)) {
       return Rejections.invalid("state", "needs a name, a host and a claim");
     }
-    VmRows vms = new VmRows(sql, time);
+    VmRows vms = tx.vms();
     long before = vms.get(state.getName()).getClaim();
     switch (state.getStep()) {
-      case STEP_CLAIM, STEP_ADOPT -> claim(vms, command, time);
+      case STEP_CLAIM, STEP_ADOPT -> claim(vms, command);
       case STEP_RECLAIM -> reclaim(vms, command);
       case STEP_RELEASE -> release(vms, state);
-      case STEP_REPORT -> report(vms, state, time);
+      case STEP_REPORT -> report(vms, state);
       case STEP_READ, UNRECOGNIZED -> {}
     }
     return Outcome.newBuilder()
@@ -82,7 +75,7 @@ final class VmOwnerHandler {
         .build();
   }
 
-  private static void claim(VmRows vms, SyncVm command, EntryContext time) {
+  private void claim(VmRows vms, SyncVm command) {
     HostState state = command.getState();
     String name = state.getName();
     VmRecord old = vms.get(name);
@@ -111,8 +104,8 @@ final class VmOwnerHandler {
     VmRecord.Builder vm =
         vms.live(name).isPresent()
             ? old.toBuilder()
-            : VmHandler.create(vms, name, state.getOptions(), time);
-    grant(vms, command, vm, time.wallSeconds());
+            : new VmHandler(tx).create(name, state.getOptions());
+    grant(vms, command, vm, tx.wallSeconds());
   }
 
   private static boolean isAssigned(VmRows vms, SyncVm command) {
@@ -143,7 +136,7 @@ final class VmOwnerHandler {
         vms.snapshots()
             .newest(name)
             .filter(head -> !head.equals(state.getLastSave()))
-            .flatMap(head -> AssetRows.find(sql, head))
+            .flatMap(head -> AssetRows.find(tx.sql, head))
             .filter(head -> head.getCreatedAt() >= granted)
             .isPresent();
     if (!claimedSince && !savedSince) {
@@ -204,7 +197,7 @@ final class VmOwnerHandler {
     }
   }
 
-  private static void report(VmRows vms, HostState state, EntryContext time) {
+  private void report(VmRows vms, HostState state) {
     String name = state.getName();
     VmRecord old = vms.get(name);
     List<ReportedSave> own =
@@ -225,7 +218,7 @@ final class VmOwnerHandler {
     if (isNew ? own.isEmpty() : old.getDeleted()) {
       return;
     }
-    VmRecord.Builder vm = isNew ? vms.begin(name, time.wallSeconds()) : old.toBuilder();
+    VmRecord.Builder vm = isNew ? vms.begin(name, tx.wallSeconds()) : old.toBuilder();
     Stream<ReportedSave> others =
         old.getPendingList().stream()
             .filter(save -> !save.getSave().getHost().equals(state.getOwner().getHost()));
@@ -239,8 +232,8 @@ final class VmOwnerHandler {
     vms.put(name, vm);
   }
 
-  private Outcome force(ForceRelease command, EntryContext time) {
-    VmRows vms = new VmRows(sql, time);
+  private Outcome force(ForceRelease command) {
+    VmRows vms = tx.vms();
     String name = command.getName();
     VmRecord old = vms.live(name).orElse(null);
     if (old == null) {

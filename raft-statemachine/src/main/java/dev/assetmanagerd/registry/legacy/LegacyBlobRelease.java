@@ -4,24 +4,18 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
-import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
 /** Decides by times and names whether the blob of a deleted asset waits for a sweep. */
-public record LegacyBlobRelease(Sql sql) {
+public record LegacyBlobRelease(Transaction tx) {
   /**
    * Blobs from before an unswept recovery whose names do not show that, because the restore has set
    * the cluster clock back. A later asset can share such a blob, and outlive the recovered one.
@@ -39,35 +33,34 @@ public record LegacyBlobRelease(Sql sql) {
    * it did. Files on web servers are never deleted.
    */
   @CanIgnoreReturnValue
-  public boolean condemnUnlessNeeded(AssetOrBuilder asset, EntryContext time) {
+  public boolean condemnUnlessNeeded(AssetOrBuilder asset) {
     int backend = asset.getBackendValue();
     String location = asset.getLocation();
-    if (awaitsSweep(asset, time) && !awaitsSweep(location, time)) {
-      sql.updateOne("INSERT INTO unswept_blobs VALUES (?)", location);
+    if (awaitsSweep(asset) && !awaitsSweep(location)) {
+      tx.sql.updateOne("INSERT INTO unswept_blobs VALUES (?)", location);
     }
-    if (kept().isOfOthers(backend, location)
-        || new DeletedAssetRows(sql, time).holds(backend, location)) {
+    if (tx.keptBlobs().isOfOthers(backend, location) || tx.deleted().holds(backend, location)) {
       return false;
     }
     // Record the blob for backups even if it is reserved, because that upload may fail.
     boolean needed =
-        kept().keepForBackups(backend, location, time.formatLevel())
-            || blobs().reserved(backend, location, time.clockMillis())
-            || awaitsSweep(asset, time);
+        tx.keptBlobs().keepForBackups(backend, location)
+            || tx.blobs().reserved(backend, location)
+            || awaitsSweep(asset);
     if (!needed) {
-      blobs().condemn(backend, location);
+      tx.blobs().condemn(backend, location);
     }
     return !needed;
   }
 
   /** Whether purging the deleted assets that use a blob would also delete the blob. */
-  public boolean goesWithDeleted(AssetOrBuilder asset, EntryContext time) {
+  public boolean goesWithDeleted(AssetOrBuilder asset) {
     int backend = asset.getBackendValue();
     String location = asset.getLocation();
-    return !kept().isOfOthers(backend, location)
-        && !kept().anyBackup(time.formatLevel())
-        && !blobs().reserved(backend, location, time.clockMillis())
-        && !awaitsSweep(asset, time);
+    return !tx.keptBlobs().isOfOthers(backend, location)
+        && !tx.keptBlobs().anyBackup()
+        && !tx.blobs().reserved(backend, location)
+        && !awaitsSweep(asset);
   }
 
   /**
@@ -75,23 +68,25 @@ public record LegacyBlobRelease(Sql sql) {
    * So only a sweep, which lists such blobs first, or an erasure deletes them. Later saves get
    * unique locations, whose blobs are deleted as usual.
    */
-  private boolean awaitsSweep(AssetOrBuilder asset, EntryContext time) {
-    return awaitsSweep(asset.getLocation(), time)
+  private boolean awaitsSweep(AssetOrBuilder asset) {
+    return awaitsSweep(asset.getLocation())
         || (BlobName.parse(asset.getLocation()).isPresent()
-            && unswept(time)
+            && tx.recoveryRecords()
+                .unswept()
                 .filter(owner -> asset.getCreatedAt() <= owner.getRecoveredAt())
                 .isPresent());
   }
 
-  private boolean awaitsSweep(String location, EntryContext time) {
-    Optional<StoreOwner> owner = unswept(time);
+  private boolean awaitsSweep(String location) {
+    Optional<StoreOwner> owner = tx.recoveryRecords().unswept();
     return owner.isPresent()
         && BlobName.parse(location)
             .filter(
                 name ->
                     !name.isUnique()
                         || name.clockMillis() <= owner.get().getRecoveredClockMillis()
-                        || sql.first(
+                        || tx.sql
+                            .first(
                                 "SELECT 1 FROM unswept_blobs WHERE location = ?",
                                 row -> true,
                                 location)
@@ -99,43 +94,30 @@ public record LegacyBlobRelease(Sql sql) {
             .isPresent();
   }
 
-  private Optional<StoreOwner> unswept(EntryContext time) {
-    return new VmRows(sql, time).recoveryRecords().unswept();
-  }
-
   /**
    * The registry has condemned these blobs without knowing the store's newer uploads and forks,
    * which may need them. Only erased blobs stay condemned.
    */
-  public void leaveCondemnedBlobsToSweep(EntryContext time) {
+  public void leaveCondemnedBlobsToSweep() {
     Set<String> locations =
         new TreeSet<>(
-            sql.list(
+            tx.sql.list(
                 "SELECT location FROM blob_tombstones WHERE state = 1 AND content <> ''",
                 row -> row.text(1)));
-    ErasureRows erasures = new ErasureRows(sql, time);
-    sql.each(
+    tx.sql.each(
         "SELECT record FROM erasures WHERE number > ?",
         row ->
             ProtobufColumns.decoded(Erasure.parser(), row.bytes(1))
                 .getLocationsList()
                 .forEach(locations::remove),
-        erasures.lastOlderThan(RecoveryRecordRows.TOMBSTONE_MILLIS));
+        tx.erasures().lastOlderThan(RecoveryRecordRows.TOMBSTONE_MILLIS));
     for (String location : locations) {
-      sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+      tx.sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
     }
   }
 
   /** The blobs of saves have unique locations. */
   public static boolean isOfSave(String location) {
     return VmBlobOrigins.isUnique(location);
-  }
-
-  private BlobRows blobs() {
-    return new BlobRows(sql);
-  }
-
-  private BlobsKeptForBackups kept() {
-    return new BlobsKeptForBackups(sql);
   }
 }

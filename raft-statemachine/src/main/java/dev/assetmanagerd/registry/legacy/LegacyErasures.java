@@ -7,15 +7,13 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.blob.BlobRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,13 +22,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Erases VMs. Their blobs are deleted regardless of backups and undelete periods. */
-public final class LegacyErasures {
+public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions) {
   /** The ordinary steps of a deletion. */
   public interface Deletions {
     /** Deletes the assets, except those that a set or a channel refers to. */
-    void delete(List<String> ids, EntryContext time);
+    void delete(List<String> ids);
 
-    void purge(DeletedAssetRows.Deletion deletion, EntryContext time);
+    void purge(DeletedAssetRows.Deletion deletion);
   }
 
   /** How long a host may use a presigned upload request. */
@@ -39,48 +37,38 @@ public final class LegacyErasures {
   /** The store's record of an erasure lists at most this many of the blobs that forks need. */
   private static final int MAX_KEPT_IN_STORE = 1000;
 
-  private final Sql sql;
-  private final Deletions deletions;
-  private final BlobRows blobs;
-
-  public LegacyErasures(Sql sql, Deletions deletions) {
-    this.sql = sql;
-    this.deletions = deletions;
-    this.blobs = new BlobRows(sql);
-  }
-
   /** Erases the saves and blobs of a deleted VM. */
-  public Erasure.Builder eraseBlobs(VmRows vms, String name, int backend, EntryContext time) {
-    ErasureRows rows = new ErasureRows(sql, time);
-    LegacyErasureRows older = new LegacyErasureRows(rows);
-    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+  public Erasure.Builder eraseBlobs(VmRows vms, String name, int backend) {
+    LegacyErasureRows older = new LegacyErasureRows(tx.erasures());
     VmRecord vm = vms.get(name);
     List<String> saves = vms.snapshots().of(name);
-    VmBlobOrigins origins = new VmBlobOrigins(sql, time, name);
+    VmBlobOrigins origins = new VmBlobOrigins(tx, name);
     long begin = origins.begin();
-    boolean lasting = time.has(FormatFeature.LASTING_ERASURE);
+    boolean lasting = tx.has(FormatFeature.LASTING_ERASURE);
     if (lasting) {
       // Erasing again also removes blobs that have reappeared in the store.
-      rows.lastOf(name)
+      tx.erasures()
+          .lastOf(name)
           .filter(last -> LegacyErasureRows.covers(last, vm))
           .ifPresent(
               last ->
-                  last.getLocationsList().forEach(location -> rows.addFormer(name, "", location)));
+                  last.getLocationsList()
+                      .forEach(location -> tx.erasures().addFormer(name, "", location)));
     }
     Set<String> spared = origins.sharedWithLostUploads();
-    purgeDeletedSaves(name, older.former(name), time);
-    deletions.delete(saves, time);
+    purgeDeletedSaves(name, older.former(name));
+    deletions.delete(saves);
     Erasure.Builder erasure =
         Erasure.newBuilder()
             .setName(name)
             .setRevision(vm.getDeletedRevision())
             .addAllEndedClaims(vm.getEndedClaimsList())
-            .setErasedAt(time.wallSeconds())
+            .setErasedAt(tx.wallSeconds())
             .setUid(lasting ? VmRows.uid(name, vm) : "")
             .addAllHosts(vm.getFormerOwnersList());
     for (String location : older.former(name)) {
-      boolean reserved = blobs.reserved(backend, location, time.clockMillis());
-      boolean released = releaseUnlessNeeded(backend, location, time);
+      boolean reserved = tx.blobs().reserved(backend, location);
+      boolean released = releaseUnlessNeeded(backend, location);
       // A blob at a plain location may be an imported save, so the forks that keep it are reported.
       boolean ofTemplate = spared.contains(location) && VmBlobOrigins.isUnique(location);
       if (released && spared.contains(location)) {
@@ -88,12 +76,12 @@ public final class LegacyErasures {
       } else if (released) {
         condemn(backend, location);
         erasure.addLocations(location);
-        if (lasting && (reserved || isRecent(location, time))) {
+        if (lasting && (reserved || isRecent(location))) {
           erasure.addRecentLocations(location).setUploading(erasure.getUploading() || reserved);
         }
       } else if (!ofTemplate
           && (!filesAt(location, begin).isEmpty()
-              || deleted.filesAt(location).stream()
+              || tx.deleted().filesAt(location).stream()
                   .map(file -> file.record().getAsset())
                   .anyMatch(file -> isSecret(file) && file.getCreatedAt() >= begin))) {
         erasure.addKeptLocations(location);
@@ -102,24 +90,24 @@ public final class LegacyErasures {
     return erasure;
   }
 
-  private static boolean isRecent(String location, EntryContext time) {
+  private boolean isRecent(String location) {
     return BlobName.parse(location)
         .filter(BlobName::isUnique)
         .filter(
             name ->
-                name.number() - BlobName.FIRST_UNIQUE + UPLOAD_SECONDS >= time.clockMillis() / 1000)
+                name.number() - BlobName.FIRST_UNIQUE + UPLOAD_SECONDS >= tx.clockMillis() / 1000)
         .isPresent();
   }
 
   /** Repeats an erasure from the store. */
-  public void recover(Erasure erasure, int backend, EntryContext time) {
+  public void recover(Erasure erasure, int backend) {
     String name = erasure.getName();
-    VmRows vms = new VmRows(sql, time);
-    ErasureRows rows = new ErasureRows(sql, time);
+    VmRows vms = tx.vms();
+    ErasureRows rows = tx.erasures();
     LegacyErasureRows older = new LegacyErasureRows(rows);
     boolean covered =
         vms.find(name).filter(vm -> LegacyErasureRows.covers(erasure, vm)).isPresent()
-            || hasOnlyOlderSaves(vms, erasure, time);
+            || hasOnlyOlderSaves(vms, erasure);
     if (covered) {
       vms.delete(name);
       vms.put(
@@ -128,43 +116,43 @@ public final class LegacyErasures {
               .setRevision(erasure.getRevision())
               .setDeletedRevision(erasure.getRevision()));
     }
-    boolean thorough = time.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
+    boolean thorough = tx.has(FormatFeature.ERASURE_OF_UNKNOWN_SAVES);
     boolean listsAllKept = erasure.getKeptLocationsCount() < MAX_KEPT_IN_STORE;
-    VmBlobOrigins origins = new VmBlobOrigins(sql, time, name);
+    VmBlobOrigins origins = new VmBlobOrigins(tx, name);
     Set<String> own = covered && thorough && listsAllKept ? origins.writtenByGuest() : Set.of();
     Set<String> erased = Set.copyOf(erasure.getLocationsList());
     List<String> members = new ArrayList<>(thorough ? origins.ofMembers() : List.of());
     members.addAll(erasure.getSparedLocationsList());
     Set<String> condemnedBefore =
         Stream.concat(older.former(name).stream(), members.stream())
-            .filter(location -> blobs.condemned(backend, location))
+            .filter(location -> tx.blobs().condemned(backend, location))
             .collect(Collectors.toSet());
     List<SetMember> ofDeletedSaves =
-        purgeDeletedSaves(name, covered ? older.former(name) : erasure.getLocationsList(), time);
+        purgeDeletedSaves(name, covered ? older.former(name) : erasure.getLocationsList());
     if (thorough) {
-      members.addAll(purgeLooseFiles(ofDeletedSaves, time));
+      members.addAll(purgeLooseFiles(ofDeletedSaves));
     }
     deletions.delete(
         vms.snapshots().of(name).stream()
             .filter(id -> vms.snapshots().hasExpired(id))
             .filter(
                 id ->
-                    covered || erased.contains(AssetRows.find(sql, id).orElseThrow().getLocation()))
-            .toList(),
-        time);
+                    covered
+                        || erased.contains(AssetRows.find(tx.sql, id).orElseThrow().getLocation()))
+            .toList());
     boolean unswept = vms.recoveryRecords().unswept().isPresent();
     for (String location : erasure.getLocationsList()) {
       // A lost upload that is newer than the erasure may have the same plain location.
       boolean released =
           (unswept && !VmBlobOrigins.isUnique(location))
-              ? releaseUnlessNeeded(backend, location, time)
-              : eraseUnlessNeeded(backend, location, time);
+              ? releaseUnlessNeeded(backend, location)
+              : eraseUnlessNeeded(backend, location);
       if (!released && thorough) {
         rows.addFormer(name, "", location); // for the erasure of the VM that still needs it
       }
     }
     for (String location : erasure.getSparedLocationsList()) {
-      if (!releaseUnlessNeeded(backend, location, time)) {
+      if (!releaseUnlessNeeded(backend, location)) {
         rows.addFormer(name, "", location);
       }
     }
@@ -174,7 +162,7 @@ public final class LegacyErasures {
       for (String location : older.former(name)) {
         boolean unknown = own.contains(location) && !ofForks.contains(location);
         if (!erased.contains(location) && (unknown || older.isErasedByAnother(name, location))) {
-          eraseUnlessNeeded(backend, location, time);
+          eraseUnlessNeeded(backend, location);
         }
       }
     }
@@ -182,37 +170,37 @@ public final class LegacyErasures {
     // or to a newer image. They are left to a sweep, which runs only after the recovery.
     for (String location : Stream.concat(older.former(name).stream(), members.stream()).toList()) {
       if (!erased.contains(location) && !condemnedBefore.contains(location)) {
-        sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+        tx.sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
       }
     }
-    rows.add(erasure.toBuilder(), time.wallSeconds());
+    rows.add(erasure.toBuilder(), tx.wallSeconds());
   }
 
   /**
    * Whether all of the VM's saves predate the erasure. Compares times, not revisions, because an
    * erasure made after a registry rollback can have a lower revision than older saves in a backup.
    */
-  private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure, EntryContext time) {
+  private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure) {
     String name = erasure.getName();
     List<String> saves = vms.snapshots().kept(name);
-    return time.has(FormatFeature.ERASURE_OF_OLDER_SAVES)
+    return tx.has(FormatFeature.ERASURE_OF_OLDER_SAVES)
         && !saves.isEmpty()
         && VmRows.uid(name, vms.get(name)).equals(erasure.getUid())
         && saves.stream()
             .allMatch(
-                id -> AssetRows.find(sql, id).orElseThrow().getCreatedAt() < erasure.getErasedAt());
+                id ->
+                    AssetRows.find(tx.sql, id).orElseThrow().getCreatedAt()
+                        < erasure.getErasedAt());
   }
 
   /** Returns the members of the purged saves. */
   @CanIgnoreReturnValue
-  private List<SetMember> purgeDeletedSaves(
-      String name, List<String> locations, EntryContext time) {
-    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+  private List<SetMember> purgeDeletedSaves(String name, List<String> locations) {
     List<SetMember> members = new ArrayList<>();
     for (String location : locations) {
-      for (DeletedAssetRows.Deletion save : deleted.mentioning(name, location)) {
+      for (DeletedAssetRows.Deletion save : tx.deleted().mentioning(name, location)) {
         if (save.record().getSnapshot().getVm().equals(name)) {
-          deletions.purge(save, time);
+          deletions.purge(save);
           members.addAll(save.record().getMembersList());
         }
       }
@@ -224,14 +212,14 @@ public final class LegacyErasures {
    * Purges the deleted files that no set lists any more, and returns their blobs. Otherwise, the
    * end of their undelete period would delete those.
    */
-  private List<String> purgeLooseFiles(List<SetMember> members, EntryContext time) {
-    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
+  private List<String> purgeLooseFiles(List<SetMember> members) {
     List<String> locations = new ArrayList<>();
     for (SetMember member : members) {
-      for (DeletedAssetRows.Deletion file : deleted.ofId(member.getAssetId(), Long.MAX_VALUE)) {
+      for (DeletedAssetRows.Deletion file :
+          tx.deleted().ofId(member.getAssetId(), Long.MAX_VALUE)) {
         Asset asset = file.record().getAsset();
-        if (SetRows.isFile(asset) && !deleted.isInDeletedSet(asset.getId())) {
-          deletions.purge(file, time);
+        if (SetRows.isFile(asset) && !tx.deleted().isInDeletedSet(asset.getId())) {
+          deletions.purge(file);
           locations.add(asset.getLocation());
         }
       }
@@ -240,8 +228,8 @@ public final class LegacyErasures {
   }
 
   @CanIgnoreReturnValue
-  private boolean eraseUnlessNeeded(int backend, String location, EntryContext time) {
-    boolean released = releaseUnlessNeeded(backend, location, time);
+  private boolean eraseUnlessNeeded(int backend, String location) {
+    boolean released = releaseUnlessNeeded(backend, location);
     if (released) {
       condemn(backend, location);
     }
@@ -253,26 +241,25 @@ public final class LegacyErasures {
    * another set or asset needs the blob.
    */
   @CanIgnoreReturnValue
-  private boolean releaseUnlessNeeded(int backend, String location, EntryContext time) {
-    DeletedAssetRows deleted = new DeletedAssetRows(sql, time);
-    deletions.delete(filesAt(location, 0), time); // files that were kept only by a lease
-    deleted.filesAt(location).stream()
+  private boolean releaseUnlessNeeded(int backend, String location) {
+    deletions.delete(filesAt(location, 0)); // files that were kept only by a lease
+    tx.deleted().filesAt(location).stream()
         .filter(
             file ->
                 isSecret(file.record().getAsset())
-                    && !deleted.isInDeletedSet(file.record().getAsset().getId()))
-        .forEach(file -> deletions.purge(file, time));
-    if (blobs.used(backend, location) || deleted.holds(backend, location)) {
+                    && !tx.deleted().isInDeletedSet(file.record().getAsset().getId()))
+        .forEach(file -> deletions.purge(file));
+    if (tx.blobs().used(backend, location) || tx.deleted().holds(backend, location)) {
       return false;
     }
     for (String table : List.of("kept_blobs", "unlisted_blobs")) {
-      sql.update("DELETE FROM " + table + " WHERE location = ?", location);
+      tx.sql.update("DELETE FROM " + table + " WHERE location = ?", location);
     }
     return true;
   }
 
   private List<String> filesAt(String location, long createdSince) {
-    return sql.list(
+    return tx.sql.list(
         "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND type = 7 AND status <> 3 AND created_at >= ? ORDER BY +id",
         row -> row.text(1),
         location,
@@ -281,7 +268,7 @@ public final class LegacyErasures {
 
   /** Marks a blob for deletion even if it is reserved. The upload that reserved it must restart. */
   private void condemn(int backend, String location) {
-    sql.update("DELETE FROM blob_reservations WHERE location = ?", location);
-    blobs.condemn(backend, location);
+    tx.sql.update("DELETE FROM blob_reservations WHERE location = ?", location);
+    tx.blobs().condemn(backend, location);
   }
 }

@@ -4,13 +4,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
-import dev.assetmanagerd.registry.sql.Sql;
-import dev.assetmanagerd.registry.table.AssetRows;
-import dev.assetmanagerd.registry.table.SetRows;
-import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
-import dev.assetmanagerd.registry.table.blob.ErasureRows;
-import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.HashSet;
 import java.util.List;
@@ -23,7 +17,7 @@ import java.util.stream.Stream;
  * Distinguishes the blobs that a VM's guest wrote from those that the VM got from an image or a
  * template. It reads the VM's assets, so an erasure must ask before it deletes them.
  */
-record VmBlobOrigins(Sql sql, EntryContext time, String name) {
+record VmBlobOrigins(Transaction tx, String name) {
   static boolean isSecret(Asset asset) {
     return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE;
   }
@@ -33,14 +27,15 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    * an imported VM predate its record.
    */
   long begin() {
-    return saves().mapToLong(Asset::getCreatedAt).reduce(vms().get(name).getCreatedAt(), Math::min);
+    return saves()
+        .mapToLong(Asset::getCreatedAt)
+        .reduce(tx.vms().get(name).getCreatedAt(), Math::min);
   }
 
   /** Returns the blobs of all members of the VM's saves, including the files of its image. */
   List<String> ofMembers() {
-    SetRows sets = new SetRows(sql, time.formatLevel());
     return saves()
-        .flatMap(save -> sets.members(save).stream())
+        .flatMap(save -> tx.sets().members(save).stream())
         .map(Asset::getLocation)
         .distinct()
         .toList();
@@ -52,7 +47,7 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    */
   Set<String> writtenByGuest() {
     // Older saves may be those of an earlier VM with this name, and say nothing about this one.
-    long createdAt = vms().get(name).getCreatedAt();
+    long createdAt = tx.vms().get(name).getCreatedAt();
     return all().stream()
         .filter(location -> isUnique(location) && hasOnlySaveFilesSince(location, createdAt))
         .collect(Collectors.toSet());
@@ -63,7 +58,7 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    * upload that the registry has lost may have the same blobs.
    */
   Set<String> sharedWithLostUploads() {
-    if (vms().recoveryRecords().unswept().isEmpty()) {
+    if (tx.recoveryRecords().unswept().isEmpty()) {
       return Set.of();
     }
     Predicate<BlobName> predates = predates();
@@ -75,7 +70,7 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   }
 
   private Predicate<BlobName> predates() {
-    VmRecord vm = vms().get(name);
+    VmRecord vm = tx.vms().get(name);
     long begin = vm.getOrigin().isEmpty() ? begin() : vm.getCreatedAt();
     return blob -> predates(blob, vm, begin);
   }
@@ -103,12 +98,12 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   }
 
   private boolean isForkOfThis(String other) {
-    return vms().find(other).filter(vm -> vm.getOrigin().equals("vm:" + name)).isPresent();
+    return tx.vms().find(other).filter(vm -> vm.getOrigin().equals("vm:" + name)).isPresent();
   }
 
   /** Erasing the last fork of an erased VM completes that VM's erasure. */
   private boolean isOfErasedOrigin(BlobName blob) {
-    return vms().get(name).getOrigin().startsWith("vm:")
+    return tx.vms().get(name).getOrigin().startsWith("vm:")
         && erasures()
             .othersNaming(name, blob.location())
             .anyMatch(erasure -> listsAsGuestData(erasure, blob));
@@ -120,12 +115,12 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
    */
   private boolean listsAsGuestData(Erasure erasure, BlobName blob) {
     return !erasure.getSparedLocationsList().contains(blob.location())
-        && vms()
+        && tx.vms()
             .find(erasure.getName())
             .filter(vm -> LegacyErasureRows.covers(erasure, vm))
             .filter(vm -> blob.clockMillis() > vm.getFirstNumber())
             .isPresent()
-        && !new VmBlobOrigins(sql, time, erasure.getName()).predates().test(blob);
+        && !new VmBlobOrigins(tx, erasure.getName()).predates().test(blob);
   }
 
   private Set<String> all() {
@@ -161,27 +156,23 @@ record VmBlobOrigins(Sql sql, EntryContext time, String name) {
   /** Looks at the live and the deleted assets that have this blob. */
   private Users users(String location) {
     Users users = new Users();
-    sql.each(
+    tx.sql.each(
         "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?",
         row -> users.add(asset(row.text(1))),
         location);
-    new DeletedAssetRows(sql, time).eachAt(location, file -> users.add(file.record().getAsset()));
+    tx.deleted().eachAt(location, file -> users.add(file.record().getAsset()));
     return users;
   }
 
   private LegacyErasureRows erasures() {
-    return new LegacyErasureRows(new ErasureRows(sql, time));
+    return new LegacyErasureRows(tx.erasures());
   }
 
   private Stream<Asset> saves() {
-    return vms().snapshots().of(name).stream().map(this::asset);
+    return tx.saves().of(name).stream().map(this::asset);
   }
 
   private Asset asset(String id) {
-    return AssetRows.find(sql, id).orElseThrow().build();
-  }
-
-  private VmRows vms() {
-    return new VmRows(sql, time);
+    return tx.asset(id).orElseThrow();
   }
 }

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.registry.table;
 
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
+import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /**
@@ -35,15 +35,15 @@ public final class AssetLastUse {
    * Records a new asset as used now. Does not change last_accessed_at, because the asset may come
    * from another registry.
    */
-  public static void begin(Sql sql, String assetId, EntryContext time) {
-    if (time.has(FormatFeature.ASSET_USE)) {
-      sql.updateOne(BEGIN, time.clockMillis(), assetId);
+  public static void begin(ReadContext context, String assetId) {
+    if (context.has(FormatFeature.ASSET_USE)) {
+      context.sql.updateOne(BEGIN, context.clockMillis(), assetId);
     }
   }
 
   /** Records that an asset is used. Needs {@link FormatFeature#ASSET_USE}. */
-  public static void record(Sql sql, String assetId, EntryContext time) {
-    sql.updateOne(NOTE, time.wallSeconds(), time.clockMillis(), assetId);
+  public static void record(ReadContext context, String assetId, long wallSeconds) {
+    context.sql.updateOne(NOTE, wallSeconds, context.clockMillis(), assetId);
   }
 
   /** Whether an asset is idle, apart from leases. Needs {@link FormatFeature#ASSET_USE}. */

@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry.table;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 
 /** Writes the labels of assets, and counts their changes. */
@@ -40,10 +41,10 @@ public final class LabelRows {
     }
   }
 
-  public static long revision(Sql sql, String assetId, int formatLevel) {
-    return !FormatFeature.LABEL_CHANGES.isIn(formatLevel)
+  public static long revision(ReadContext context, String assetId) {
+    return !context.has(FormatFeature.LABEL_CHANGES)
         ? 0
-        : sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
+        : context.sql.first(REVISION, row -> row.integer(1), assetId).orElse(0L);
   }
 
   /**
@@ -51,8 +52,8 @@ public final class LabelRows {
    * id. If the labels of {@code holder} were edited, the result takes them over, so that a script
    * can still register or import the same asset again.
    */
-  public static Asset comparable(Sql sql, Asset wanted, Asset holder, int formatLevel) {
-    return revision(sql, holder.getId(), formatLevel) == 0
+  public static Asset comparable(ReadContext context, Asset wanted, Asset holder) {
+    return revision(context, holder.getId()) == 0
         ? wanted
         : wanted.toBuilder().clearLabels().putAllLabels(holder.getLabelsMap()).build();
   }

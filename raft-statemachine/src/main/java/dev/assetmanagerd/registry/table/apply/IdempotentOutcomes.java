@@ -5,10 +5,10 @@ import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
+import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -73,16 +73,16 @@ public final class IdempotentOutcomes {
   }
 
   /** Remembers the outcome of a command, except refusals and deletions that found nothing. */
-  public void record(IdempotencyKey key, Outcome outcome, EntryContext time) {
+  public void record(IdempotencyKey key, Outcome outcome, ReadContext context) {
     if (!outcome.hasRejection()
         && !outcome.hasRefusalRecorded()
-        && !(time.has(FormatFeature.REPEATABLE_DELETIONS) && foundNothing(outcome))) {
+        && !(context.has(FormatFeature.REPEATABLE_DELETIONS) && foundNothing(outcome))) {
       sql.updateOne(
           RECORD,
           key.getKey(),
           key.getFingerprint().toByteArray(),
           ProtobufColumns.encoded(outcome),
-          time.clockMillis());
+          context.clockMillis());
     }
   }
 

@@ -4,7 +4,6 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.SetRows;
@@ -56,21 +55,18 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
    */
   public record Keeper(String id, SnapshotRecord save) {}
 
-  public BlobHolders(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
-  }
-
   public Set<Holder> of(int backend, String location) {
-    BlobRows blobs = new BlobRows(sql);
+    BlobRows blobs = new BlobRows(sql, formatLevel, clockMillis);
     Set<Holder> holders = EnumSet.noneOf(Holder.class);
     for (Holder holder : Holder.values()) {
       boolean holds =
           switch (holder) {
             case ASSET -> blobs.used(backend, location);
             case DELETED_ASSET -> deleted().holds(backend, location);
-            case UPLOAD -> blobs.reserved(backend, location, clockMillis);
+            case UPLOAD -> blobs.reserved(backend, location);
             case BACKUP ->
-                new BlobsKeptForBackups(sql).isKeptForBackup(backend, location, formatLevel);
+                new BlobsKeptForBackups(sql, formatLevel, clockMillis)
+                    .isKeptForBackup(backend, location);
             case HOLD -> isOnHold(location);
           };
       if (holds) {
@@ -86,7 +82,7 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
 
   /** Whether a sweep may condemn a blob. */
   public boolean isOrphan(int backend, String location) {
-    BlobRows blobs = new BlobRows(sql);
+    BlobRows blobs = new BlobRows(sql, formatLevel, clockMillis);
     return !blobs.claimed(backend, location)
         && !blobs.condemned(backend, location)
         && EnumSet.of(Holder.HOLD).containsAll(of(backend, location));

@@ -73,11 +73,11 @@ public final class BlobQueries {
   private final BlobsKeptForBackups kept;
 
   public BlobQueries(ReadContext context) {
-    this.sql = context.sql();
+    this.sql = context.sql;
     this.clockMillis = context.clockMillis();
     this.formatLevel = context.formatLevel();
-    this.blobs = new BlobRows(sql);
-    this.kept = new BlobsKeptForBackups(sql);
+    this.blobs = new BlobRows(sql, formatLevel, clockMillis);
+    this.kept = new BlobsKeptForBackups(sql, formatLevel, clockMillis);
   }
 
   /** Condemned blobs, which must be deleted from their stores, sorted by backend and location. */
@@ -125,7 +125,7 @@ public final class BlobQueries {
 
   /** Whether an unfinished upload has reserved this location. */
   public boolean isReserved(StorageBackend backend, String location) {
-    return blobs.reserved(backend.getNumber(), location, clockMillis);
+    return blobs.reserved(backend.getNumber(), location);
   }
 
   public BlobHolders holders() {
@@ -296,12 +296,12 @@ public final class BlobQueries {
   /** Whether any store keeps this location for a deleted asset or a backup. */
   public boolean isKept(String location) {
     return Stream.of(StorageBackend.STORAGE_BACKEND_LOCAL, StorageBackend.STORAGE_BACKEND_S3)
-        .anyMatch(backend -> kept.isKept(backend.getNumber(), location, formatLevel));
+        .anyMatch(backend -> kept.isKept(backend.getNumber(), location));
   }
 
   /** Whether blobs stay for a backup when their last asset is deleted. */
   public boolean keepsBlobsForBackups() {
-    return kept.anyBackup(formatLevel);
+    return kept.anyBackup();
   }
 
   private static StorageBackend backend(Row row) {

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.registry.table.blob;
 
+import com.google.common.math.LongMath;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import java.util.Optional;
@@ -16,7 +16,7 @@ import java.util.Optional;
  * they condemn a blob. {@code AssetHandler} and {@code BlobHandler} never hand out a condemned
  * location.
  */
-public final class BlobRows {
+public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
   /** How long the location of a deleted blob is not used again. */
   static final long GONE_MILLIS = 30L * 24 * 3600 * 1000;
 
@@ -61,12 +61,6 @@ public final class BlobRows {
           + " WHERE id = ?";
   private static final String UNRESERVE = "DELETE FROM blob_reservations WHERE id = ?";
 
-  private final Sql sql;
-
-  public BlobRows(Sql sql) {
-    this.sql = sql;
-  }
-
   /** Protects a blob from deletion while it is uploaded and registered. */
   public record Reservation(
       int backend, String location, String checksum, long sizeBytes, long expiresAt) {
@@ -97,7 +91,7 @@ public final class BlobRows {
   }
 
   /** Whether a location cannot be used yet, because its blob is condemned or was deleted lately. */
-  public boolean tombstone(int backend, String location, long clockMillis) {
+  public boolean tombstone(int backend, String location) {
     return sql.first(TOMBSTONE, row -> true, location, backend, clockMillis).isPresent();
   }
 
@@ -106,7 +100,7 @@ public final class BlobRows {
   }
 
   /** Whether the blob has a live reservation. */
-  public boolean reserved(int backend, String location, long clockMillis) {
+  public boolean reserved(int backend, String location) {
     return sql.first(RESERVED, row -> true, location, backend, clockMillis).isPresent();
   }
 
@@ -159,27 +153,27 @@ public final class BlobRows {
    * Records that a condemned blob was deleted. Returns false, and changes nothing, if the blob is
    * not condemned or still has an asset.
    */
-  public boolean gone(int backend, String location, EntryContext time) {
+  public boolean gone(int backend, String location) {
     if (!condemned(backend, location) || recorded(backend, location)) {
       return false;
     }
     long forgetAt =
         BlobName.parse(location)
-            .filter(name -> name.isUnique() && time.has(FormatFeature.UNIQUE_LOCATIONS))
+            .filter(name -> name.isUnique() && FormatFeature.UNIQUE_LOCATIONS.isIn(formatLevel))
             .map(
                 name ->
-                    time.has(FormatFeature.BLOB_WRITERS)
-                        ? time.clockMillis()
-                        : Math.max(time.clockMillis(), name.clockMillis()))
-            .map(later -> EntryContext.after(later, UNIQUE_GONE_MILLIS))
-            .orElse(time.after(GONE_MILLIS));
+                    FormatFeature.BLOB_WRITERS.isIn(formatLevel)
+                        ? clockMillis
+                        : Math.max(clockMillis, name.clockMillis()))
+            .map(later -> LongMath.saturatedAdd(later, UNIQUE_GONE_MILLIS))
+            .orElse(LongMath.saturatedAdd(clockMillis, GONE_MILLIS));
     sql.updateOne(GONE, forgetAt, location, backend);
-    new ErasureRows(sql, time).gone(location);
-    new BlobWriters(sql, time).remove(location);
-    new DeletedPathChecksums(sql, time.formatLevel()).remove(location);
+    new ErasureRows(sql, formatLevel, clockMillis).gone(location);
+    new BlobWriters(sql, formatLevel, clockMillis).remove(location);
+    new DeletedPathChecksums(sql, formatLevel).remove(location);
     // Deletes two old tombstones for each new one. So they do not pile up, and no command deletes
     // many.
-    sql.update(FORGET, time.clockMillis(), 2);
+    sql.update(FORGET, clockMillis, 2);
     return true;
   }
 }

@@ -3,7 +3,6 @@ package dev.assetmanagerd.registry.table.blob;
 import dev.assetmanagerd.log.v1.BlobWriterId;
 import dev.assetmanagerd.log.v1.ReserveBlob;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
@@ -39,10 +38,6 @@ public record BlobWriters(Sql sql, int formatLevel, long clockMillis) {
             WHERE location = w.location AND backend = ?4 AND expires_at > ?6 AND size_bytes = ?5))
       ORDER BY uid DESC, location LIMIT 1
       """;
-
-  public BlobWriters(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
-  }
 
   private boolean exist() {
     return FormatFeature.BLOB_WRITERS.isIn(formatLevel);

@@ -3,7 +3,6 @@ package dev.assetmanagerd.registry.table.blob;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
@@ -17,7 +16,7 @@ import java.util.function.Predicate;
  * <p>If a backup may refer to a blob whose last asset is deleted, the blob is recorded here instead
  * of being marked for deletion. The record stays even if a new asset uses the blob.
  */
-public final class BlobsKeptForBackups {
+public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
 
   /**
    * The blobs of saves made since the last backup. No backup needs them, so none delays their
@@ -52,14 +51,6 @@ public final class BlobsKeptForBackups {
           + " ORDER BY last_backup, location, backend LIMIT ?";
   private static final String RELEASE = "DELETE FROM kept_blobs WHERE location = ? AND backend = ?";
 
-  private final Sql sql;
-  private final BlobRows blobs;
-
-  public BlobsKeptForBackups(Sql sql) {
-    this.sql = sql;
-    this.blobs = new BlobRows(sql);
-  }
-
   /**
    * The result of releasing kept blobs.
    *
@@ -76,7 +67,7 @@ public final class BlobsKeptForBackups {
    * kept.
    */
   @CanIgnoreReturnValue
-  public boolean keepForBackups(int backend, String location, int formatLevel) {
+  public boolean keepForBackups(int backend, String location) {
     if (!FormatFeature.BACKUPS.isIn(formatLevel)) {
       return false;
     }
@@ -95,12 +86,12 @@ public final class BlobsKeptForBackups {
    * Whether the blob is kept for a backup or a deleted asset. Also checks the same location in the
    * {@linkplain BlobRows#sibling sibling} backend.
    */
-  public boolean isKept(int backend, String location, int formatLevel) {
-    return isKeptForBackup(backend, location, formatLevel)
-        || new DeletedAssetRows(sql, formatLevel, 0).holds(backend, location);
+  public boolean isKept(int backend, String location) {
+    return isKeptForBackup(backend, location)
+        || new DeletedAssetRows(sql, formatLevel, clockMillis).holds(backend, location);
   }
 
-  boolean isKeptForBackup(int backend, String location, int formatLevel) {
+  boolean isKeptForBackup(int backend, String location) {
     return FormatFeature.BACKUPS.isIn(formatLevel)
         && sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
   }
@@ -112,14 +103,14 @@ public final class BlobsKeptForBackups {
   }
 
   /** Whether a completed or running backup exists. */
-  public boolean anyBackup(int formatLevel) {
+  public boolean anyBackup() {
     return FormatFeature.BACKUPS.isIn(formatLevel)
         && sql.first(LAST_BACKUP, row -> true).isPresent();
   }
 
   /** Whether the blob is on a web server, or a live asset has it. */
   public boolean isOfOthers(int backend, String location) {
-    return backend == StorageBackend.STORAGE_BACKEND_HTTP_VALUE || blobs.used(backend, location);
+    return backend == StorageBackend.STORAGE_BACKEND_HTTP_VALUE || blobs().used(backend, location);
   }
 
   /**
@@ -129,8 +120,7 @@ public final class BlobsKeptForBackups {
    * @param spareThrough images that were kept for backups up to this number stay in the store
    * @param isOfSave whether a location has the blob of a save
    */
-  public Released release(
-      int limit, long spareThrough, Predicate<String> isOfSave, EntryContext time) {
+  public Released release(int limit, long spareThrough, Predicate<String> isOfSave) {
     long first = sql.first(FIRST_BACKUP, row -> row.integer(1)).orElse(Long.MAX_VALUE);
     List<Kept> unneeded =
         sql.list(
@@ -144,32 +134,34 @@ public final class BlobsKeptForBackups {
       // a recovery.
       boolean ofSave = isOfSave.test(blob.location());
       boolean spared = ofSave ? spareThrough == SPARE_ALL : blob.lastBackup() <= spareThrough;
-      if (!spared && isFree(blob, time)) {
-        blobs.condemn(blob.backend(), blob.location());
+      if (!spared && isFree(blob)) {
+        blobs().condemn(blob.backend(), blob.location());
         condemned++;
       }
     }
     return new Released(some.size(), condemned, more);
   }
 
-  private boolean isFree(Kept blob, EntryContext time) {
-    return new BlobHolders(sql, time).of(blob.backend(), blob.location()).isEmpty()
-        && !blobs.condemned(blob.backend(), blob.location());
+  private boolean isFree(Kept blob) {
+    return new BlobHolders(sql, formatLevel, clockMillis)
+            .of(blob.backend(), blob.location())
+            .isEmpty()
+        && !blobs().condemned(blob.backend(), blob.location());
   }
 
   /**
    * The new assets to whose blobs no backup can refer, although backups exist. None while a backup
    * is running.
    */
-  public List<Asset> newToBackups(List<Asset> assets, EntryContext time) {
-    if (!anyBackup(time.formatLevel()) || isBackupRunning(time)) {
+  public List<Asset> newToBackups(List<Asset> assets) {
+    if (!anyBackup() || isBackupRunning()) {
       return List.of();
     }
     return assets.stream()
         .filter(
             asset ->
                 !isOfOthers(asset.getBackendValue(), asset.getLocation())
-                    && !isKept(asset.getBackendValue(), asset.getLocation(), time.formatLevel()))
+                    && !isKept(asset.getBackendValue(), asset.getLocation()))
         .toList();
   }
 
@@ -177,13 +169,13 @@ public final class BlobsKeptForBackups {
    * Whether a backup of this lineage is in progress. A restored registry shows its own source
    * backup as pending, but that one belongs to the earlier lineage and is ignored.
    */
-  private boolean isBackupRunning(EntryContext time) {
+  private boolean isBackupRunning() {
     List<String> lineages =
         sql.list("SELECT lineage FROM backups WHERE state = 1", row -> row.text(1));
-    if (lineages.isEmpty() || !time.has(FormatFeature.RECONCILIATION)) {
+    if (lineages.isEmpty() || !FormatFeature.RECONCILIATION.isIn(formatLevel)) {
       return !lineages.isEmpty();
     }
-    return new VmRows(sql, time)
+    return new VmRows(sql, formatLevel, clockMillis)
         .recoveryRecords()
         .owner()
         .map(owner -> lineages.contains(owner.getLineage()))
@@ -195,9 +187,13 @@ public final class BlobsKeptForBackups {
   }
 
   /** Treats all existing blobs as needed by backups. Call this when a backup begins. */
-  public void listAll(EntryContext time) {
-    if (time.has(FormatFeature.SNAPSHOTS)) {
+  public void listAll() {
+    if (FormatFeature.SNAPSHOTS.isIn(formatLevel)) {
       sql.update("DELETE FROM unlisted_blobs");
     }
+  }
+
+  private BlobRows blobs() {
+    return new BlobRows(sql, formatLevel, clockMillis);
   }
 }

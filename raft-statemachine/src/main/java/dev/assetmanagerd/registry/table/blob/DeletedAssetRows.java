@@ -8,7 +8,6 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.quota.v1.Quota;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Row;
@@ -109,10 +108,6 @@ public final class DeletedAssetRows {
     this.boundsWork = FormatFeature.BOUNDED_WORK.isIn(formatLevel);
     this.hasUids = FormatFeature.BLOB_WRITERS.isIn(formatLevel);
     this.clockMillis = clockMillis;
-  }
-
-  public DeletedAssetRows(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
   }
 
   /**

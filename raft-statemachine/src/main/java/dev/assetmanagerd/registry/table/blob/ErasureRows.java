@@ -3,7 +3,6 @@ package dev.assetmanagerd.registry.table.blob;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.registry.model.BlobName;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -68,10 +67,6 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
    * because nothing accounts for them.
    */
   private static final int MAX_FOR_CACHES = 100_000;
-
-  public ErasureRows(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
-  }
 
   private boolean exist() {
     return FormatFeature.VMS.isIn(formatLevel);

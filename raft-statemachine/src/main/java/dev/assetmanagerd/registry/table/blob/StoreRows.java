@@ -8,7 +8,6 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.StoreState;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
@@ -76,10 +75,6 @@ public final class StoreRows {
     this.sql = sql;
     this.exist = FormatFeature.STORE_MOVES.isIn(formatLevel);
     this.clockMillis = clockMillis;
-  }
-
-  public StoreRows(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
   }
 
   private static String needed(String condition) {

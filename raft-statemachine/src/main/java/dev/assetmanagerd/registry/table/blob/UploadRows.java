@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** Reads uploads that have not expired. */
-public final class UploadRows {
+public record UploadRows(Sql sql, long clockMillis) {
   private static final String FIND =
       "SELECT id, metadata, checksum, direct, max_bytes, ttl_millis, offset_bytes, digest_state,"
           + " expires_at, asset_id, parts FROM uploads WHERE id = ? AND expires_at > ?";
@@ -24,12 +24,6 @@ public final class UploadRows {
           + " AND (?2 = '' OR checksum = ?2)";
   private static final String ANY = "SELECT 1 FROM uploads WHERE expires_at > 0 LIMIT 1";
 
-  private final Sql sql;
-
-  public UploadRows(Sql sql) {
-    this.sql = sql;
-  }
-
   /** An upload, and the number of parts stored for it. */
   public record Found(UploadState state, int parts) {
     public boolean isOpen() {
@@ -38,12 +32,17 @@ public final class UploadRows {
   }
 
   /** An upload that is open, or was completed. */
-  public Optional<Found> find(String id, long clockMillis) {
+  public Optional<UploadState> find(String id) {
+    return withPartCount(id).map(Found::state);
+  }
+
+  /** Like {@link #find}, with the number of stored parts. */
+  public Optional<Found> withPartCount(String id) {
     return sql.first(FIND, UploadRows::fromRow, id, clockMillis);
   }
 
   /** The parts in order, without gaps. Their number is limited. */
-  List<UploadPart> parts(String uploadId) {
+  public List<UploadPart> parts(String uploadId) {
     return sql.list(
         PARTS,
         row ->
@@ -56,14 +55,14 @@ public final class UploadRows {
   }
 
   /** Returns those ids that do not name an open upload, keeping their order. */
-  List<String> notOpen(Collection<String> ids, long clockMillis) {
+  public List<String> notOpen(Collection<String> ids) {
     return ids.stream()
         .filter(id -> sql.first(OPEN, row -> true, id, clockMillis).isEmpty())
         .toList();
   }
 
-  /** The ids of the open uploads with this checksum, or of all if it is empty; sorted. */
-  List<String> openIds(String checksum, long clockMillis) {
+  /** The sorted ids of the open uploads with this checksum, or of all if it is empty. */
+  public List<String> openIds(String checksum) {
     return sql.list(OPEN_IDS, row -> row.text(1), clockMillis, checksum).stream().sorted().toList();
   }
 

@@ -3,7 +3,6 @@ package dev.assetmanagerd.registry.table.lease;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -58,8 +57,8 @@ public final class LeaseHostRows {
   }
 
   /** Records an imported lease without a host, so that any host may change it. */
-  public void recordImported(String leaseId, EntryContext time) {
-    if (time.has(FormatFeature.HOSTS)) {
+  public void recordImported(String leaseId, int formatLevel) {
+    if (FormatFeature.HOSTS.isIn(formatLevel)) {
       sql.updateOne("INSERT INTO lease_hosts VALUES (?, '')", leaseId);
     }
   }
@@ -84,8 +83,8 @@ public final class LeaseHostRows {
   }
 
   /** Rejects a command from a confined host that names a lease or session it does not own. */
-  public Optional<Outcome> refusal(Command command, EntryContext time) {
-    if (time.confinedTo().isEmpty()) {
+  public Optional<Outcome> refusal(Command command, String confinedTo) {
+    if (confinedTo.isEmpty()) {
       return Optional.empty();
     }
     // The getters for other kinds of command return empty defaults.
@@ -104,10 +103,11 @@ public final class LeaseHostRows {
             command.getOpenSession().getSessionId(),
             command.getKeepSession().getSessionId(),
             command.getCloseSession().getSessionId());
-    return firstForeign("lease", leases, time).or(() -> firstForeign("session", sessions, time));
+    return firstForeign("lease", leases, confinedTo)
+        .or(() -> firstForeign("session", sessions, confinedTo));
   }
 
-  private Optional<Outcome> firstForeign(String kind, Stream<String> ids, EntryContext time) {
+  private Optional<Outcome> firstForeign(String kind, Stream<String> ids, String confinedTo) {
     String query =
         "SELECT 1 FROM "
             + kind
@@ -117,7 +117,7 @@ public final class LeaseHostRows {
             + IS_OWN
             + ") USING (id) WHERE id = ?1 AND own IS NULL";
     return ids.filter(
-            id -> !id.isEmpty() && sql.first(query, row -> true, id, time.confinedTo()).isPresent())
+            id -> !id.isEmpty() && sql.first(query, row -> true, id, confinedTo).isPresent())
         .findFirst()
         .map(
             id ->

@@ -28,7 +28,7 @@ public final class LeaseQueries {
 
   public LeaseQueries(ReadContext context, Visibility visibility) {
     this.visibility = visibility;
-    this.sql = context.sql();
+    this.sql = context.sql;
     this.clockMillis = context.clockMillis();
   }
 

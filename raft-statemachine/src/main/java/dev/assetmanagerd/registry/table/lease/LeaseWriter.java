@@ -2,7 +2,6 @@ package dev.assetmanagerd.registry.table.lease;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.ImportedLease;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.RegistryCounters;
@@ -16,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Only this class and {@code DeletionHandler} change the two, and always together. Triggers
  * maintain the counts of sessions. An expired lease counts until a command ends it.
  */
-public final class LeaseWriter {
+public record LeaseWriter(
+    Sql sql, int formatLevel, long clockMillis, long wallSeconds, RegistryCounters counters) {
   /** How long a released lease is remembered. */
   public static final long REMEMBERED_MILLIS = 3_600_000;
 
@@ -60,14 +60,6 @@ public final class LeaseWriter {
   private static final String DELETE_LEASES_OF_SESSION = "DELETE FROM leases WHERE session_id = ?";
   private static final String DELETE_SESSION = "DELETE FROM sessions WHERE id = ?";
 
-  private final Sql sql;
-  private final RegistryCounters counters;
-
-  public LeaseWriter(Sql sql, RegistryCounters counters) {
-    this.sql = sql;
-    this.counters = counters;
-  }
-
   /**
    * The lifetime of a lease.
    *
@@ -84,31 +76,29 @@ public final class LeaseWriter {
    * Inserts a lease on an AVAILABLE asset. Updates the asset's lease count and access time, both in
    * the database and in {@code asset}.
    */
-  public void grant(
-      String leaseId, Asset.Builder asset, String acquiredBy, Life life, EntryContext time) {
+  public void grant(String leaseId, Asset.Builder asset, String acquiredBy, Life life) {
     asset
         .setReferenceCount(Math.addExact(asset.getReferenceCount(), 1))
-        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), time.wallSeconds()));
-    if (!time.has(FormatFeature.ASSET_USE)) {
+        .setLastAccessedAt(Math.max(asset.getLastAccessedAt(), wallSeconds));
+    if (!FormatFeature.ASSET_USE.isIn(formatLevel)) {
       sql.updateOne(GRANT, asset.getLastAccessedAt(), asset.getId());
     } else {
-      sql.updateOne(
-          GRANT_ON_BOTH_CLOCKS, asset.getLastAccessedAt(), time.clockMillis(), asset.getId());
+      sql.updateOne(GRANT_ON_BOTH_CLOCKS, asset.getLastAccessedAt(), clockMillis, asset.getId());
     }
     sql.updateOne(
         INSERT,
         leaseId,
         asset.getId(),
         acquiredBy,
-        time.wallSeconds(),
-        life.expiresAt(time.clockMillis()),
+        wallSeconds,
+        life.expiresAt(clockMillis),
         life.ttlMillis(),
         life.sessionId());
     counters.leaseGranted();
   }
 
   /** Inserts an imported lease. Its asset must be AVAILABLE. */
-  public void restore(ImportedLease lease, EntryContext time) {
+  public void restore(ImportedLease lease) {
     sql.updateOne(COUNT, lease.getAssetId());
     Life life = new Life(lease.getRemainingMillis(), null);
     sql.updateOne(
@@ -117,42 +107,42 @@ public final class LeaseWriter {
         lease.getAssetId(),
         lease.getAcquiredBy(),
         lease.getAcquiredAt(),
-        life.expiresAt(time.clockMillis()),
+        life.expiresAt(clockMillis),
         lease.getTtlMillis(),
         null);
     counters.leaseRestored();
   }
 
   /** Ends an existing lease that has expired. */
-  public void expire(String leaseId, String assetId, EntryContext time) {
-    end(leaseId, assetId, time);
+  public void expire(String leaseId, String assetId) {
+    end(leaseId, assetId);
     counters.leasesExpired(1);
   }
 
   /** Ends an existing lease that its holder releases. */
-  public void release(String leaseId, String assetId, EntryContext time) {
-    end(leaseId, assetId, time);
+  public void release(String leaseId, String assetId) {
+    end(leaseId, assetId);
     counters.leasesReleased(1);
-    sql.updateOne(REMEMBER, leaseId, assetId, time.clockMillis());
+    sql.updateOne(REMEMBER, leaseId, assetId, clockMillis);
   }
 
-  private void end(String leaseId, String assetId, EntryContext time) {
+  private void end(String leaseId, String assetId) {
     sql.updateOne(DELETE, leaseId);
-    if (!time.has(FormatFeature.ASSET_USE)) {
+    if (!FormatFeature.ASSET_USE.isIn(formatLevel)) {
       sql.updateOne(UNCOUNT, assetId);
     } else {
-      sql.updateOne(UNCOUNT_AND_USE, time.wallSeconds(), time.clockMillis(), assetId);
+      sql.updateOne(UNCOUNT_AND_USE, wallSeconds, clockMillis, assetId);
     }
   }
 
   /** Returns the asset id of a lease that was released within the last hour of cluster time. */
-  public Optional<String> released(String leaseId, long clockMillis) {
+  public static Optional<String> released(Sql sql, String leaseId, long clockMillis) {
     return sql.first(REMEMBERED, row -> row.text(1), leaseId, clockMillis - REMEMBERED_MILLIS);
   }
 
   /** Ends an existing session that has expired, with its leases. Returns the number of leases. */
-  public int expireSession(String sessionId, EntryContext time) {
-    int ended = endSession(sessionId, time);
+  public int expireSession(String sessionId) {
+    int ended = endSession(sessionId);
     counters.leasesExpired(ended);
     return ended;
   }
@@ -160,18 +150,18 @@ public final class LeaseWriter {
   /**
    * Ends an existing session that its host closes, with its leases. Returns the number of leases.
    */
-  public int releaseSession(String sessionId, EntryContext time) {
-    sql.update(REMEMBER_SESSION, time.clockMillis(), sessionId);
-    int ended = endSession(sessionId, time);
+  public int releaseSession(String sessionId) {
+    sql.update(REMEMBER_SESSION, clockMillis, sessionId);
+    int ended = endSession(sessionId);
     counters.leasesReleased(ended);
     return ended;
   }
 
-  private int endSession(String sessionId, EntryContext time) {
-    if (!time.has(FormatFeature.ASSET_USE)) {
+  private int endSession(String sessionId) {
+    if (!FormatFeature.ASSET_USE.isIn(formatLevel)) {
       sql.update(UNCOUNT_SESSION, sessionId);
     } else {
-      sql.update(UNCOUNT_SESSION_AND_USE, time.wallSeconds(), time.clockMillis(), sessionId);
+      sql.update(UNCOUNT_SESSION_AND_USE, wallSeconds, clockMillis, sessionId);
     }
     int ended = sql.update(DELETE_LEASES_OF_SESSION, sessionId);
     sql.updateOne(DELETE_SESSION, sessionId);

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.table.lease;
 
+import com.google.common.math.LongMath;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
@@ -11,7 +11,7 @@ import dev.assetmanagerd.registry.table.TableDefinition;
  * release it through any node before the upload finishes. A promise ends when its lease is released
  * or granted.
  */
-public record PendingSaveLeases(Sql sql, EntryContext time) {
+public record PendingSaveLeases(Sql sql, int formatLevel, long clockMillis) {
   public static final TableDefinition TABLE =
       TableDefinition.table(
           FormatFeature.SNAPSHOTS,
@@ -37,14 +37,14 @@ public record PendingSaveLeases(Sql sql, EntryContext time) {
         "INSERT INTO promised_leases VALUES (?1, ?2, 0, ?3) ON CONFLICT DO UPDATE SET forget_at = ?3",
         id,
         holder,
-        time.after(KEPT_MILLIS));
+        LongMath.saturatedAdd(clockMillis, KEPT_MILLIS));
     sql.update(
         "DELETE FROM promised_leases WHERE id IN (SELECT id FROM promised_leases WHERE forget_at <= ? ORDER BY forget_at, id LIMIT 2)",
-        time.clockMillis());
+        clockMillis);
   }
 
   public boolean hasEnded(String id) {
-    return time.has(FormatFeature.SNAPSHOTS)
+    return FormatFeature.SNAPSHOTS.isIn(formatLevel)
         && sql.first("SELECT 1 FROM promised_leases WHERE id = ? AND ended", row -> true, id)
             .isPresent();
   }
@@ -52,12 +52,12 @@ public record PendingSaveLeases(Sql sql, EntryContext time) {
   /** Ends a promise. Returns false if it is unknown or has already ended. */
   @CanIgnoreReturnValue
   public boolean end(String id) {
-    return time.has(FormatFeature.SNAPSHOTS)
+    return FormatFeature.SNAPSHOTS.isIn(formatLevel)
         && sql.update("UPDATE promised_leases SET ended = 1 WHERE id = ? AND NOT ended", id) > 0;
   }
 
   public void endAllOf(String holder) {
-    if (time.has(FormatFeature.SNAPSHOTS)) {
+    if (FormatFeature.SNAPSHOTS.isIn(formatLevel)) {
       sql.update("UPDATE promised_leases SET ended = 1 WHERE holder = ? AND ended = 0", holder);
     }
   }

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table.quota;
 
 import com.google.common.collect.Maps;
+import com.google.common.math.LongMath;
 import com.google.errorprone.annotations.CheckReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.Command;
@@ -10,7 +11,6 @@ import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.model.AssetLimits;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * sets it below the present use, by imports, which ignore quotas, or by replaced saves that await
  * deletion.
  */
-public final class QuotaAccounting {
+public record QuotaAccounting(Sql sql, int formatLevel, long clockMillis) {
   private static final String COUNT =
       "UPDATE quotas SET used_bytes = used_bytes + ?, used_assets = used_assets + ?"
           + " WHERE kind = ? AND name = ? AND value = ?";
@@ -50,14 +50,6 @@ public final class QuotaAccounting {
   /** An asset before and after an edit of its labels. */
   public record Relabelled(Asset before, Asset after) {}
 
-  private final Sql sql;
-  private final QuotaRows rows;
-
-  public QuotaAccounting(Sql sql) {
-    this.sql = sql;
-    this.rows = new QuotaRows(sql);
-  }
-
   /**
    * Whether the command sets quota fields, and so needs the format level that introduced quotas.
    */
@@ -75,14 +67,12 @@ public final class QuotaAccounting {
    * @param owner empty for none
    * @param reservationId the asset's own reservation, which is not counted; may be empty
    */
-  public @Nullable Outcome refusal(
-      Asset asset, String owner, String reservationId, EntryContext time) {
-    if (!time.has(FormatFeature.QUOTAS)) {
+  public @Nullable Outcome refusal(Asset asset, String owner, String reservationId) {
+    if (!FormatFeature.QUOTAS.isIn(formatLevel)) {
       return null;
     }
-    for (QuotaRow quota : rows.about(owner, asset.getLabelsMap(), time.formatLevel())) {
-      Outcome refusal =
-          refusal(quota, reservationId, new QuotaRow.Amount(asset.getSizeBytes(), 1), time);
+    for (QuotaRow quota : rows().about(owner, asset.getLabelsMap(), formatLevel)) {
+      Outcome refusal = refusal(quota, reservationId, new QuotaRow.Amount(asset.getSizeBytes(), 1));
       if (refusal != null) {
         return refusal;
       }
@@ -95,32 +85,28 @@ public final class QuotaAccounting {
    *
    * @param set the command that registers them, if they are a set
    */
-  public @Nullable Outcome refusal(
-      Map<Asset, String> owners, RegisterSetOrBuilder set, EntryContext time) {
-    return refusalWithCredit(owners, set, time, QuotaRow::less);
+  public @Nullable Outcome refusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
+    return refusalWithCredit(owners, set, QuotaRow::less);
   }
 
   /** Returns the rejection that would remain after the leader has deleted all replaced saves. */
-  public @Nullable Outcome lastingRefusal(
-      Map<Asset, String> owners, RegisterSetOrBuilder set, EntryContext time) {
-    return refusalWithCredit(owners, set, time, QuotaRow::without);
+  public @Nullable Outcome lastingRefusal(Map<Asset, String> owners, RegisterSetOrBuilder set) {
+    return refusalWithCredit(owners, set, QuotaRow::without);
   }
 
   private @Nullable Outcome refusalWithCredit(
       Map<Asset, String> owners,
       RegisterSetOrBuilder set,
-      EntryContext time,
       BiFunction<QuotaRow, QuotaRow.Amount, QuotaRow> credited) {
-    Map<QuotaRow, QuotaRow.Amount> growth = amounts(owners, time);
-    Map<QuotaRow, QuotaRow.Amount> credit = growth.isEmpty() ? Map.of() : credit(set, time);
+    Map<QuotaRow, QuotaRow.Amount> growth = amounts(owners);
+    Map<QuotaRow, QuotaRow.Amount> credit = growth.isEmpty() ? Map.of() : credit(set);
     for (var entry : growth.entrySet()) {
       Outcome refusal =
           refusal(
               credited.apply(
                   entry.getKey(), credit.getOrDefault(entry.getKey(), new QuotaRow.Amount(0, 0))),
               set.getSet().getQuotaReservationId(),
-              entry.getValue(),
-              time);
+              entry.getValue());
       if (refusal != null) {
         return refusal;
       }
@@ -128,16 +114,18 @@ public final class QuotaAccounting {
     return null;
   }
 
-  private Map<QuotaRow, QuotaRow.Amount> credit(RegisterSetOrBuilder save, EntryContext time) {
+  private Map<QuotaRow, QuotaRow.Amount> credit(RegisterSetOrBuilder save) {
     return amounts(
-        Maps.toMap(new ReplacedAssets(sql, time).after(save), asset -> owner(asset.getId())), time);
+        Maps.toMap(
+            new ReplacedAssets(sql, formatLevel, clockMillis).after(save),
+            asset -> owner(asset.getId())));
   }
 
-  private Map<QuotaRow, QuotaRow.Amount> amounts(Map<Asset, String> owners, EntryContext time) {
+  private Map<QuotaRow, QuotaRow.Amount> amounts(Map<Asset, String> owners) {
     Map<QuotaRow, QuotaRow.Amount> sums = new LinkedHashMap<>();
     owners.forEach(
         (asset, owner) -> {
-          for (QuotaRow quota : rows.about(owner, asset.getLabelsMap(), time.formatLevel())) {
+          for (QuotaRow quota : rows().about(owner, asset.getLabelsMap(), formatLevel)) {
             sums.merge(quota, new QuotaRow.Amount(asset.getSizeBytes(), 1), QuotaRow.Amount::plus);
           }
         });
@@ -145,20 +133,20 @@ public final class QuotaAccounting {
   }
 
   /** Records a new asset's owner, and adds the asset to the usage of its quotas. */
-  public void added(Asset asset, String owner, EntryContext time) {
-    if (!time.has(FormatFeature.QUOTAS)) {
+  public void added(Asset asset, String owner) {
+    if (!FormatFeature.QUOTAS.isIn(formatLevel)) {
       return;
     }
     if (!owner.isEmpty()) {
       sql.updateOne(OWN, asset.getId(), owner);
     }
-    count(owner, asset.getLabelsMap(), asset.getSizeBytes(), 1, time);
+    count(owner, asset.getLabelsMap(), asset.getSizeBytes(), 1);
   }
 
   /** Subtracts an asset that was marked as DELETING from the usage of its quotas. */
-  public void gone(Asset.Builder asset, EntryContext time) {
-    if (time.has(FormatFeature.QUOTAS)) {
-      count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1, time);
+  public void gone(Asset.Builder asset) {
+    if (FormatFeature.QUOTAS.isIn(formatLevel)) {
+      count(owner(asset.getId()), asset.getLabelsMap(), -asset.getSizeBytes(), -1);
     }
   }
 
@@ -172,21 +160,23 @@ public final class QuotaAccounting {
    * quota would be exceeded, changes nothing and returns a rejection. Only the net change matters,
    * so a label can move from one asset to another while its quota is full.
    */
-  public @Nullable Outcome relabel(List<Relabelled> assets, EntryContext time) {
+  public @Nullable Outcome relabel(List<Relabelled> assets) {
     Map<QuotaRow, QuotaRow.Amount> growth = new LinkedHashMap<>();
     for (Relabelled asset : assets) {
       long bytes = asset.before().getSizeBytes();
-      rows.about("", asset.before().getLabelsMap(), time.formatLevel())
+      rows()
+          .about("", asset.before().getLabelsMap(), formatLevel)
           .forEach(
               quota -> growth.merge(quota, new QuotaRow.Amount(-bytes, -1), QuotaRow.Amount::plus));
-      rows.about("", asset.after().getLabelsMap(), time.formatLevel())
+      rows()
+          .about("", asset.after().getLabelsMap(), formatLevel)
           .forEach(
               quota -> growth.merge(quota, new QuotaRow.Amount(bytes, 1), QuotaRow.Amount::plus));
     }
     for (Map.Entry<QuotaRow, QuotaRow.Amount> entry : growth.entrySet()) {
       QuotaRow quota = entry.getKey();
       QuotaRow.Amount more = entry.getValue();
-      QuotaRow.Amount needed = more.plus(rows.reserved(quota.key(), "", time.clockMillis()));
+      QuotaRow.Amount needed = more.plus(rows().reserved(quota.key(), "", clockMillis));
       if ((more.assets() > 0
               && quota.maxAssets() > 0
               && needed.assets() > quota.maxAssets() - quota.usedAssets())
@@ -210,9 +200,8 @@ public final class QuotaAccounting {
     return null;
   }
 
-  private void count(
-      String owner, Map<String, String> labels, long bytes, int assets, EntryContext time) {
-    for (QuotaRow quota : rows.about(owner, labels, time.formatLevel())) {
+  private void count(String owner, Map<String, String> labels, long bytes, int assets) {
+    for (QuotaRow quota : rows().about(owner, labels, formatLevel)) {
       QuotaRow.Key key = quota.key();
       sql.updateOne(COUNT, bytes, assets, key.kind(), key.name(), key.value());
     }
@@ -233,10 +222,10 @@ public final class QuotaAccounting {
    * <p>A save reserves only what it needs beyond the saves that it replaces.
    */
   @CheckReturnValue
-  public Reservation reserve(ReserveQuota command, EntryContext time) {
+  public Reservation reserve(ReserveQuota command) {
     QuotaClaim claim = command.getClaim();
-    List<QuotaRow> quotas = rows.about(claim.getCaller(), claim.getLabelsMap(), time.formatLevel());
-    return reserve(command, quotas, time.after(command.getTtlMillis()), time);
+    List<QuotaRow> quotas = rows().about(claim.getCaller(), claim.getLabelsMap(), formatLevel);
+    return reserve(command, quotas, LongMath.saturatedAdd(clockMillis, command.getTtlMillis()));
   }
 
   /**
@@ -244,11 +233,11 @@ public final class QuotaAccounting {
    * rejection if that would exceed a quota; otherwise null. Expired reservations do not count, even
    * if their rows still exist.
    */
-  public @Nullable Outcome grown(String id, long sizeBytes, long expiresAt, EntryContext time) {
-    if (!time.has(FormatFeature.QUOTAS)) {
+  public @Nullable Outcome grown(String id, long sizeBytes, long expiresAt) {
+    if (!FormatFeature.QUOTAS.isIn(formatLevel)) {
       return null;
     }
-    List<QuotaRow> quotas = sql.list(RESERVED_BY, QuotaRow::fromRow, id, time.clockMillis());
+    List<QuotaRow> quotas = sql.list(RESERVED_BY, QuotaRow::fromRow, id, clockMillis);
     if (quotas.isEmpty()) {
       return null;
     }
@@ -258,27 +247,24 @@ public final class QuotaAccounting {
                 .setClaim(QuotaClaim.newBuilder().setSizeBytes(sizeBytes))
                 .build(),
             quotas,
-            expiresAt,
-            time)
+            expiresAt)
         .refusal();
   }
 
-  private Reservation reserve(
-      ReserveQuota command, List<QuotaRow> quotas, long expiresAt, EntryContext time) {
+  private Reservation reserve(ReserveQuota command, List<QuotaRow> quotas, long expiresAt) {
     String id = command.getReservationId();
-    Map<QuotaRow, QuotaRow.Amount> credit = credit(command.getSave(), time);
+    Map<QuotaRow, QuotaRow.Amount> credit = credit(command.getSave());
     long least =
-        Math.max(
-            command.getClaim().getSizeBytes(), sql.integer(RESERVED_BYTES, id, time.clockMillis()));
+        Math.max(command.getClaim().getSizeBytes(), sql.integer(RESERVED_BYTES, id, clockMillis));
     long bytes = Math.max(least, Math.min(command.getWantedBytes(), AssetLimits.MAX_BYTES));
     for (QuotaRow stored : quotas) {
       QuotaRow quota = stored.less(credit.get(stored));
-      Outcome refusal = refusal(quota, id, new QuotaRow.Amount(least, 1), time);
+      Outcome refusal = refusal(quota, id, new QuotaRow.Amount(least, 1));
       if (refusal != null) {
         return new Reservation(0, refusal);
       }
       if (quota.maxBytes() > 0) {
-        QuotaRow.Amount others = rows.reserved(quota.key(), id, time.clockMillis());
+        QuotaRow.Amount others = rows().reserved(quota.key(), id, clockMillis);
         bytes = Math.min(bytes, quota.maxBytes() - quota.usedBytes() - others.bytes());
       }
     }
@@ -299,16 +285,15 @@ public final class QuotaAccounting {
   }
 
   /** Ends the reservation of an upload that has ended for any reason. */
-  public void release(String id, EntryContext time) {
-    if (time.has(FormatFeature.QUOTAS) && !id.isEmpty()) {
+  public void release(String id) {
+    if (FormatFeature.QUOTAS.isIn(formatLevel) && !id.isEmpty()) {
       sql.update(RELEASE, id);
     }
   }
 
-  private @Nullable Outcome refusal(
-      QuotaRow quota, String reservationId, QuotaRow.Amount more, EntryContext time) {
+  private @Nullable Outcome refusal(QuotaRow quota, String reservationId, QuotaRow.Amount more) {
     long bytes = more.bytes();
-    QuotaRow.Amount others = rows.reserved(quota.key(), reservationId, time.clockMillis());
+    QuotaRow.Amount others = rows().reserved(quota.key(), reservationId, clockMillis);
     if (quota.maxAssets() > 0
         && quota.usedAssets() + others.assets() + more.assets() > quota.maxAssets()) {
       return exceeded(
@@ -330,5 +315,9 @@ public final class QuotaAccounting {
 
   private static Outcome exceeded(String message) {
     return Rejections.rejected(Rule.RULE_QUOTA_EXCEEDED, "", message);
+  }
+
+  private QuotaRows rows() {
+    return new QuotaRows(sql);
   }
 }

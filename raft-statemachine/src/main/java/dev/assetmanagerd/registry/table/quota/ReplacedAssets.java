@@ -4,7 +4,6 @@ import com.google.common.collect.LinkedHashMultiset;
 import com.google.common.collect.Multiset;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
@@ -17,7 +16,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Finds the assets that the leader will delete once a VM has its next save. */
-record ReplacedAssets(Sql sql, EntryContext time) {
+record ReplacedAssets(Sql sql, int formatLevel, long clockMillis) {
   /** Limits how many saves awaiting deletion one command examines. */
   private static final int MAX_WAITING = 256;
 
@@ -26,10 +25,11 @@ record ReplacedAssets(Sql sql, EntryContext time) {
    * still await deletion, because VMs that share a quota are often saved together.
    */
   List<Asset> after(RegisterSetOrBuilder save) {
-    if (!time.has(FormatFeature.VMS) || save.getSnapshot().getVm().isEmpty()) {
+    if (!FormatFeature.VMS.isIn(formatLevel) || save.getSnapshot().getVm().isEmpty()) {
       return List.of();
     }
-    Set<String> ids = new LinkedHashSet<>(new SaveRows(sql, time).replacedBy(save));
+    Set<String> ids =
+        new LinkedHashSet<>(new SaveRows(sql, formatLevel, clockMillis).replacedBy(save));
     ids.addAll(
         sql.list(
             "SELECT id FROM snapshots CROSS JOIN assets USING (id) WHERE expires_at = 0 AND lease_count = 0 ORDER BY id LIMIT ?",
@@ -40,7 +40,7 @@ record ReplacedAssets(Sql sql, EntryContext time) {
             .map(id -> AssetRows.find(sql, id).orElseThrow().build())
             .filter(this::isFree)
             .collect(Collectors.toCollection(ArrayList::new));
-    SetRows sets = new SetRows(sql, time.formatLevel());
+    SetRows sets = new SetRows(sql, formatLevel);
     Multiset<Asset> files = LinkedHashMultiset.create();
     going.forEach(set -> files.addAll(sets.files(set)));
     files.forEachEntry(

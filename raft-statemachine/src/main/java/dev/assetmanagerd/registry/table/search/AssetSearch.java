@@ -72,8 +72,8 @@ public final class AssetSearch {
       Visibility visibility,
       FindAssetsRequest request,
       @Nullable Position last) {
-    this.sql = context.sql();
-    boolean indexed = FormatFeature.SEARCH.isIn(context.formatLevel());
+    this.sql = context.sql;
+    boolean indexed = context.has(FormatFeature.SEARCH);
     this.request = request;
     this.filter = new SearchFilter(context, visibility, request);
     this.candidates = filter.candidates();

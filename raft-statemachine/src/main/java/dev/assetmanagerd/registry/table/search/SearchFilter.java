@@ -54,9 +54,9 @@ public final class SearchFilter {
   private final List<String> besideTheText = new ArrayList<>();
 
   SearchFilter(ReadContext context, Visibility visibility, FindAssetsRequest request) {
-    sql = context.sql();
-    indexed = FormatFeature.SEARCH.isIn(context.formatLevel());
-    hasChannels = FormatFeature.CHANNELS.isIn(context.formatLevel());
+    sql = context.sql;
+    indexed = context.has(FormatFeature.SEARCH);
+    hasChannels = context.has(FormatFeature.CHANNELS);
     if (request.getTypeValue() != 0) {
       String trigram = SearchIndex.trigramOfType(request.getTypeValue());
       conditions.add("substr(a.text, -3) = " + bind(trigram));
@@ -70,7 +70,7 @@ public final class SearchFilter {
     }
     // Without any saves, the condition would only make the search and its count slower.
     if (request.getWithoutSaves()
-        && FormatFeature.SNAPSHOTS.isIn(context.formatLevel())
+        && context.has(FormatFeature.SNAPSHOTS)
         && sql.integer("SELECT EXISTS (SELECT 1 FROM snapshots WHERE vm > '')") > 0) {
       conditions.add("NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = a.id AND s.vm <> '')");
     }

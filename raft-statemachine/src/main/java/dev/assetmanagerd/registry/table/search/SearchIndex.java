@@ -1,9 +1,8 @@
 package dev.assetmanagerd.registry.table.search;
 
 import com.google.common.collect.Lists;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.sql.Sql;
+import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import java.util.List;
 
@@ -105,18 +104,18 @@ public final class SearchIndex {
   }
 
   /** Reindexes an asset. Call this after inserting it or changing its labels. */
-  public static void update(Sql sql, String assetId, EntryContext time) {
-    if (time.has(FormatFeature.SEARCH)) {
-      sql.update(REMOVE, assetId);
-      sql.update(ADD, assetId);
+  public static void update(ReadContext context, String assetId) {
+    if (context.has(FormatFeature.SEARCH)) {
+      context.sql.update(REMOVE, assetId);
+      context.sql.update(ADD, assetId);
     }
   }
 
   /** Adds new assets. The text index writes a segment for each statement, so they share a few. */
-  public static void add(Sql sql, List<String> assetIds, EntryContext time) {
-    if (time.has(FormatFeature.SEARCH)) {
+  public static void add(ReadContext context, List<String> assetIds) {
+    if (context.has(FormatFeature.SEARCH)) {
       for (List<String> ids : Lists.partition(assetIds, 8)) {
-        sql.update(
+        context.sql.update(
             ids.size() == 1 ? ADD : FILL + " WHERE id IN (?" + ", ?".repeat(ids.size() - 1) + ")",
             ids.toArray());
       }

@@ -16,14 +16,14 @@ import java.util.function.Function;
  */
 public record HostVmPermissions(ReadContext context, String host) implements Visibility {
   private boolean hasVms() {
-    return FormatFeature.VMS.isIn(context.formatLevel());
+    return context.has(FormatFeature.VMS);
   }
 
   public boolean has(String vm) {
     return hasVms()
         && !host.isEmpty()
         && context
-            .sql()
+            .sql
             .first(
                 "SELECT 1 FROM vms WHERE name = ? AND host = ? AND ends_at > ?",
                 row -> true,
@@ -49,7 +49,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
     String query =
         "SELECT 1 FROM (SELECT ? AS id) AS asked WHERE "
             + condition.apply("asked.id", Visibility.appendingTo(arguments));
-    return context.sql().first(query, row -> true, arguments.toArray()).isPresent();
+    return context.sql.first(query, row -> true, arguments.toArray()).isPresent();
   }
 
   @Override
@@ -69,7 +69,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
     String fromFile =
         "EXISTS (SELECT 1 FROM set_members AS held WHERE held.asset_id = %s AND (%s))"
             .formatted(file, mayHave("held.set_id", bind));
-    if (!FormatFeature.BOUNDED_WORK.isIn(context.formatLevel())) {
+    if (!context.has(FormatFeature.BOUNDED_WORK)) {
       return fromFile;
     }
     return """
@@ -91,7 +91,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
         .formatted(
             bind.apply(host),
             bind.apply(context.clockMillis()),
-            FormatFeature.BOUNDED_WORK.isIn(context.formatLevel()) ? " AND ended = 0" : "");
+            context.has(FormatFeature.BOUNDED_WORK) ? " AND ended = 0" : "");
   }
 
   private String mayHave(String set, Function<Object, String> bind) {
@@ -101,11 +101,11 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
   }
 
   private String ofSnapshot(String id) {
-    if (!FormatFeature.SETS.isIn(context.formatLevel())) {
+    if (!context.has(FormatFeature.SETS)) {
       return "FALSE";
     }
     String recorded =
-        FormatFeature.SNAPSHOTS.isIn(context.formatLevel())
+        context.has(FormatFeature.SNAPSHOTS)
             ? "EXISTS (SELECT 1 FROM snapshots AS saved WHERE saved.id = %1$s) OR "
             : "";
     return ("("
@@ -117,11 +117,9 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
 
   /** Whether the caller may access any asset with this checksum. */
   public boolean hasBytes(String checksum) {
-    return context
-        .sql()
-        .any(
-            "SELECT id FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> 3",
-            row -> !hides(row.text(1)),
-            checksum);
+    return context.sql.any(
+        "SELECT id FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> 3",
+        row -> !hides(row.text(1)),
+        checksum);
   }
 }

@@ -1,11 +1,11 @@
 package dev.assetmanagerd.registry.table.vm;
 
+import com.google.common.math.LongMath;
 import com.google.common.primitives.Longs;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.VmLocationText;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -59,10 +59,6 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
 
   private static final String KEPT =
       "SELECT id FROM snapshots WHERE vm = ?1 AND expires_at > ?2 ORDER BY number DESC, id DESC";
-
-  public SaveRows(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
-  }
 
   public Optional<SnapshotRecord> find(String id) {
     return !FormatFeature.SNAPSHOTS.isIn(formatLevel)
@@ -421,7 +417,8 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
         .flatMap(this::find)
         .map(SnapshotRecord::getTtlMillis)
         .ifPresent(
-            ttl -> keepUntil(vm, ttl > 0 ? EntryContext.after(clockMillis, ttl) : Long.MAX_VALUE));
+            ttl ->
+                keepUntil(vm, ttl > 0 ? LongMath.saturatedAdd(clockMillis, ttl) : Long.MAX_VALUE));
   }
 
   /**

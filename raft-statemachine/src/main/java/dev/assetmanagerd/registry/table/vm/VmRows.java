@@ -13,7 +13,6 @@ import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.prefetch.v1.PendingVm;
-import dev.assetmanagerd.registry.model.EntryContext;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.VmVersionVector;
 import dev.assetmanagerd.registry.sql.ProtobufColumns;
@@ -78,10 +77,6 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
           """);
 
   private static final int MAX_ENDED_CLAIMS = 32;
-
-  public VmRows(Sql sql, EntryContext time) {
-    this(sql, time.formatLevel(), time.clockMillis());
-  }
 
   public SaveRows snapshots() {
     return new SaveRows(sql, formatLevel, clockMillis);
@@ -477,7 +472,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   public void renew(String name, VmRecord.Builder vm) {
     long ttl =
         vm.hasOwner() ? 0 : LongMath.saturatedMultiply(vm.getOptions().getTtlSeconds(), 1000);
-    long end = ttl > 0 ? EntryContext.after(clockMillis, ttl) : Long.MAX_VALUE;
+    long end = ttl > 0 ? LongMath.saturatedAdd(clockMillis, ttl) : Long.MAX_VALUE;
     snapshots().keepUntil(name, end);
     put(name, vm.setEndsAt(end));
   }
