@@ -1,6 +1,5 @@
 package dev.assetmanagerd.registry;
 
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.TableDefinition;
@@ -21,9 +20,7 @@ public record RegistryFingerprint(String images, String usage) {
    * change only together with their set.
    */
   private static final String IS_IMAGE =
-      "a.status <> 3 AND a.type <= "
-          + AssetType.ASSET_TYPE_SET_VALUE
-          + " AND NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = a.id AND s.vm <> '')";
+      "a.status <> {DELETING} AND a.type <= {SET} AND NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = a.id AND s.vm <> '')";
 
   private static final List<TableDefinition> IMAGES =
       List.of(

@@ -98,10 +98,10 @@ public final class RegistryView {
           + " OR EXISTS (SELECT 1 FROM sessions)";
 
   private static final String UNFINISHED_BUILDS =
-      "SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < 4";
+      "SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < {BUILD_COMPLETED}";
   private static final String OLDEST_BUILD =
       "SELECT coalesce(min(requested_at), 0) FROM builds INDEXED BY builds_unfinished"
-          + " WHERE state < 4";
+          + " WHERE state < {BUILD_COMPLETED}";
   private static final String OPEN_UPLOADS =
       "SELECT count(*) FROM uploads INDEXED BY uploads_open WHERE asset_id = '' AND expires_at > ?";
 
@@ -406,7 +406,7 @@ public final class RegistryView {
   /** The newest AVAILABLE assets with this source_image. Below level 11, reads all assets. */
   public List<Asset> madeFrom(String sourceImage, int limit) {
     String query =
-        "SELECT id FROM assets %s WHERE source_image = ? AND source_image <> '' AND status = 2 ORDER BY created_at DESC, id DESC LIMIT ?"
+        "SELECT id FROM assets %s WHERE source_image = ? AND source_image <> '' AND status = {AVAILABLE} ORDER BY created_at DESC, id DESC LIMIT ?"
             .formatted(
                 has(FormatFeature.BOUNDED_WORK) ? "INDEXED BY assets_by_source" : "NOT INDEXED");
     return open().list(query, row -> row.text(1), sourceImage, limit).stream()
@@ -417,7 +417,7 @@ public final class RegistryView {
   /** Like {@link #madeFrom}, for all sources that begin with a prefix. */
   public List<Asset> madeFromPrefix(String prefix, int limit) {
     String query =
-        "SELECT id FROM assets %s WHERE source_image >= ?1 AND source_image < ?1 || char(1114111) AND source_image <> '' AND status = 2 ORDER BY created_at DESC, id DESC LIMIT ?2"
+        "SELECT id FROM assets %s WHERE source_image >= ?1 AND source_image < ?1 || char(1114111) AND source_image <> '' AND status = {AVAILABLE} ORDER BY created_at DESC, id DESC LIMIT ?2"
             .formatted(
                 has(FormatFeature.BOUNDED_WORK) ? "INDEXED BY assets_by_source" : "NOT INDEXED");
     return open().list(query, row -> row.text(1), prefix, limit).stream()

@@ -42,20 +42,21 @@ record AssetHandler(Transaction tx) {
         created_by, created_at, last_accessed_at, lease_count, build_id, source_image)
       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, ?, ?)
       """;
-  private static final String HEAL = "UPDATE assets SET location = ? WHERE id = ? AND status = 4";
+  private static final String HEAL =
+      "UPDATE assets SET location = ? WHERE id = ? AND status = {ERROR}";
   private static final String LOST =
-      "SELECT id FROM assets WHERE checksum = ? AND +status = 4 AND +backend = ? AND +size_bytes = ? ORDER BY +id";
+      "SELECT id FROM assets WHERE checksum = ? AND +status = {ERROR} AND +backend = ? AND +size_bytes = ? ORDER BY +id";
 
   /** Skips the intact copies, of which each VM can have one. */
   private static final String LOST_BY_INDEX =
-      "SELECT id FROM assets INDEXED BY assets_lost_by_checksum WHERE checksum = ? AND status = 4 AND backend = ? AND size_bytes = ? ORDER BY +id";
+      "SELECT id FROM assets INDEXED BY assets_lost_by_checksum WHERE checksum = ? AND status = {ERROR} AND backend = ? AND size_bytes = ? ORDER BY +id";
 
   private static final String TOUCH =
-      "UPDATE assets SET last_accessed_at = ?1 WHERE id = ?2 AND status = 2"
+      "UPDATE assets SET last_accessed_at = ?1 WHERE id = ?2 AND status = {AVAILABLE}"
           + " AND last_accessed_at < ?1";
   private static final String TOUCH_ON_BOTH_CLOCKS =
       "UPDATE assets SET last_accessed_at = max(last_accessed_at, ?1), used_at = ?3"
-          + " WHERE id = ?2 AND status = 2"
+          + " WHERE id = ?2 AND status = {AVAILABLE}"
           + " AND (last_accessed_at < ?1 OR used_at < ?3)";
 
   private static final List<TableDefinition> TABLES =

@@ -39,19 +39,19 @@ public record BackupHandler(Transaction tx) {
       """
       INSERT INTO backups (number, id, state, lineage, location, keep_millis, expires_at, begun_at,
           completed_at, log_term, log_index, size_bytes, sha256, state_hash)
-        VALUES (?, ?, 1, ?, ?, ?, ?, ?, 0, 0, 0, 0, '', '')
+        VALUES (?, ?, {BACKUP_PENDING}, ?, ?, ?, ?, ?, 0, 0, 0, 0, '', '')
       """;
   private static final String COMPLETE =
       """
-      UPDATE backups SET state = 2, expires_at = ?, completed_at = ?, log_term = ?, log_index = ?,
+      UPDATE backups SET state = {BACKUP_COMPLETE}, expires_at = ?, completed_at = ?, log_term = ?, log_index = ?,
           size_bytes = ?, sha256 = ?, state_hash = ? WHERE id = ?
       """;
   private static final String FORGETTING =
-      "UPDATE backups SET state = 3, expires_at = NULL WHERE id = ?";
+      "UPDATE backups SET state = {BACKUP_FORGETTING}, expires_at = NULL WHERE id = ?";
   private static final String REMOVE = "DELETE FROM backups WHERE id = ?";
   private static final String RUN_OUT =
       "SELECT id, location <> '' AND lineage = ? FROM backups"
-          + " WHERE state IN (1, 2) AND expires_at <= ? ORDER BY number LIMIT ?";
+          + " WHERE state IN ({BACKUP_PENDING}, {BACKUP_COMPLETE}) AND expires_at <= ? ORDER BY number LIMIT ?";
 
   /**
    * The tables for backups. {@code state} is 1 for PENDING, 2 for COMPLETE and 3 for FORGETTING.

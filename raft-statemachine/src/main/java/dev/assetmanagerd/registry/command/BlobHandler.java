@@ -49,16 +49,16 @@ record BlobHandler(Transaction tx) {
             AND a.location NOT GLOB ?1 || '.*[^0-9]*' AND a.location <> ?1 || '.1'))
           AND NOT EXISTS (SELECT 1 FROM blob_tombstones AS t
             WHERE t.location = a.location AND t.backend = a.backend
-              AND (t.state = 1 OR t.forget_at > ?5)) %s
+              AND (t.state = {CONDEMNED} OR t.forget_at > ?5)) %s
       ORDER BY a.location LIMIT 1
       """;
 
   private static final String LAST_NUMBER =
       """
       SELECT number FROM blob_tombstones
-      WHERE content = ?1 AND backend = ?2 AND number > 0 AND number < ?4 AND (state = 1 OR forget_at > ?3)
+      WHERE content = ?1 AND backend = ?2 AND number > 0 AND number < ?4 AND (state = {CONDEMNED} OR forget_at > ?3)
       UNION ALL SELECT number FROM blob_tombstones
-      WHERE content = ?1 AND backend = ?2 AND number >= ?5 AND number > 0 AND (state = 1 OR forget_at > ?3)
+      WHERE content = ?1 AND backend = ?2 AND number >= ?5 AND number > 0 AND (state = {CONDEMNED} OR forget_at > ?3)
       ORDER BY number DESC LIMIT 1
       """;
 
@@ -83,7 +83,7 @@ record BlobHandler(Transaction tx) {
         SELECT id FROM blob_reservations WHERE expires_at <= ? ORDER BY expires_at, id LIMIT 2)
       """;
   private static final String AVAILABLE_AT =
-      "SELECT 1 FROM assets WHERE location = ? AND backend = ? AND status = 2 AND checksum = ?"
+      "SELECT 1 FROM assets WHERE location = ? AND backend = ? AND status = {AVAILABLE} AND checksum = ?"
           + " AND size_bytes = ? LIMIT 1";
 
   /**
@@ -91,7 +91,7 @@ record BlobHandler(Transaction tx) {
    * share, and storing one more is cheaper than reading them all. A plain location sorts first.
    */
   private static final String FIRST_COPIES =
-      "(SELECT * FROM assets INDEXED BY assets_by_location WHERE location >= ?1 AND location < ?1 || '/' AND status = 2 ORDER BY location LIMIT 16) AS a";
+      "(SELECT * FROM assets INDEXED BY assets_by_location WHERE location >= ?1 AND location < ?1 || '/' AND status = {AVAILABLE} ORDER BY location LIMIT 16) AS a";
 
   private static final int AVAILABLE = 2;
   private static final int ERROR = 4;

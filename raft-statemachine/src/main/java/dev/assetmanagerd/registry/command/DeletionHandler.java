@@ -39,10 +39,10 @@ record DeletionHandler(Transaction tx) {
           + " WHERE l.asset_id = ? AND coalesce(l.expires_at, s.expires_at) <= ?";
   private static final String END_LEASES = "DELETE FROM leases WHERE asset_id = ?";
   private static final String MARK =
-      "UPDATE assets SET status = 3, lease_count = 0 WHERE id = ? AND status IN (2, 4)";
+      "UPDATE assets SET status = {DELETING}, lease_count = 0 WHERE id = ? AND status IN ({AVAILABLE}, {ERROR})";
   private static final String BLOB_OF_DELETING =
-      "SELECT backend, location, type, size_bytes FROM assets WHERE id = ? AND status = 3";
-  private static final String PURGE = "DELETE FROM assets WHERE id = ? AND status = 3";
+      "SELECT backend, location, type, size_bytes FROM assets WHERE id = ? AND status = {DELETING}";
+  private static final String PURGE = "DELETE FROM assets WHERE id = ? AND status = {DELETING}";
 
   static final RegistryFeature<DeletionHandler> FEATURE =
       new RegistryFeature<>(

@@ -171,7 +171,7 @@ record ErasureSteps(Transaction tx, int backend) {
       new ForcedDeletions(tx)
           .delete(
               tx.sql.list(
-                  "SELECT id FROM assets AS a INDEXED BY assets_by_location WHERE location = ? AND type = 7 AND status <> 3"
+                  "SELECT id FROM assets AS a INDEXED BY assets_by_location WHERE location = ? AND type = {SNAPSHOT_FILE} AND status <> {DELETING}"
                       + " AND NOT EXISTS (SELECT 1 FROM deleted_members WHERE asset_id = a.id) ORDER BY +id",
                   row -> row.text(1),
                   location));

@@ -46,14 +46,14 @@ public record QuotaHandler(Transaction tx) {
   private static final String SUM =
       "SELECT coalesce(sum(a.size_bytes), 0), count(*) FROM assets AS a JOIN ";
   private static final String USED_BY_CALLER =
-      SUM + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> 3 AND ";
+      SUM + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> {DELETING} AND ";
   private static final String USED_BY_CALLERS =
       SUM
-          + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> 3"
+          + "asset_owners AS o ON o.asset_id = a.id WHERE a.status <> {DELETING}"
           + " AND o.owner >= ?1 AND substr(o.owner, 1, length(?1)) = ?1";
   private static final String USED_BY_LABEL =
       SUM
-          + "asset_labels AS l ON l.asset_id = a.id WHERE a.status <> 3"
+          + "asset_labels AS l ON l.asset_id = a.id WHERE a.status <> {DELETING}"
           + " AND l.key = ? AND l.value = ?";
 
   private static final Outcome DELETED =

@@ -111,7 +111,7 @@ record StoreMoveHandler(Transaction tx) {
   private void rewrite(int source, int target) {
     // A deletion pending in one store must not remove the same location from another.
     tx.sql.update(
-        "DELETE FROM blob_tombstones WHERE backend <> ? OR (state = 1 AND location IN (SELECT location FROM ("
+        "DELETE FROM blob_tombstones WHERE backend <> ? OR (state = {CONDEMNED} AND location IN (SELECT location FROM ("
             + StoreRows.NEEDED
             + ")))",
         source);

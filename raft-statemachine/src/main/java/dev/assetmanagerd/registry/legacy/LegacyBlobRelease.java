@@ -102,7 +102,7 @@ public record LegacyBlobRelease(Transaction tx) {
     Set<String> locations =
         new TreeSet<>(
             tx.sql.list(
-                "SELECT location FROM blob_tombstones WHERE state = 1 AND content <> ''",
+                "SELECT location FROM blob_tombstones WHERE state = {CONDEMNED} AND content <> ''",
                 row -> row.text(1)));
     tx.sql.each(
         "SELECT record FROM erasures WHERE number > ?",
@@ -112,7 +112,8 @@ public record LegacyBlobRelease(Transaction tx) {
                 .forEach(locations::remove),
         tx.erasures().lastOlderThan(RecoveryRecordRows.TOMBSTONE_MILLIS));
     for (String location : locations) {
-      tx.sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+      tx.sql.update(
+          "DELETE FROM blob_tombstones WHERE location = ? AND state = {CONDEMNED}", location);
     }
   }
 

@@ -170,7 +170,8 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
     // or to a newer image. They are left to a sweep, which runs only after the recovery.
     for (String location : Stream.concat(older.former(name).stream(), members.stream()).toList()) {
       if (!erased.contains(location) && !condemnedBefore.contains(location)) {
-        tx.sql.update("DELETE FROM blob_tombstones WHERE location = ? AND state = 1", location);
+        tx.sql.update(
+            "DELETE FROM blob_tombstones WHERE location = ? AND state = {CONDEMNED}", location);
       }
     }
     rows.add(erasure.toBuilder(), tx.wallSeconds());
@@ -260,7 +261,7 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
 
   private List<String> filesAt(String location, long createdSince) {
     return tx.sql.list(
-        "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND type = 7 AND status <> 3 AND created_at >= ? ORDER BY +id",
+        "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND type = {SNAPSHOT_FILE} AND status <> {DELETING} AND created_at >= ? ORDER BY +id",
         row -> row.text(1),
         location,
         createdSince);

@@ -29,7 +29,8 @@ import org.sqlite.SQLiteOpenMode;
  * An SQLite connection with a cache of prepared statements.
  *
  * <p>Transactions begin and end with explicit statements and not with JDBC's auto-commit mode. Not
- * thread-safe. All failures are {@link RegistryException}s.
+ * thread-safe. All failures are {@link RegistryException}s. Statements may use the names of {@link
+ * SqlConstants}.
  */
 public final class Sql implements AutoCloseable {
   /**
@@ -83,7 +84,7 @@ public final class Sql implements AutoCloseable {
   /** Executes a one-off statement, such as DDL, without caching it. */
   public void execute(String sql) {
     try (Statement statement = connection.createStatement()) {
-      statement.execute(sql);
+      statement.execute(SqlConstants.expand(sql));
     } catch (SQLException e) {
       throw failed(sql, e);
     }
@@ -242,7 +243,8 @@ public final class Sql implements AutoCloseable {
     lastStarted = sql;
     PreparedStatement statement = statements.get(sql);
     if (statement == null) {
-      statement = connection.prepareStatement(BOUND_LIMIT.matcher(sql).replaceAll("$0 + 0"));
+      String text = SqlConstants.expand(sql);
+      statement = connection.prepareStatement(BOUND_LIMIT.matcher(text).replaceAll("$0 + 0"));
       statements.put(sql, statement);
       if (statements.size() > STATEMENTS_MAX) {
         String oldest = statements.keySet().iterator().next();

@@ -29,7 +29,8 @@ public final class BuildRows {
   private static final String SELECT = "SELECT " + COLUMNS + " FROM builds WHERE ";
   private static final String BY_KEY = SELECT + "key = ?";
   private static final String PAGE = SELECT + "key > ? ORDER BY key LIMIT ?";
-  private static final String UNFINISHED = SELECT + "state < 4 ORDER BY since_millis, key LIMIT ?";
+  private static final String UNFINISHED =
+      SELECT + "state < {BUILD_COMPLETED} ORDER BY since_millis, key LIMIT ?";
   private static final String LABELS =
       "SELECT role, key, value FROM build_labels WHERE build_key = ? ORDER BY role, key";
   private static final String INSERT =
@@ -53,20 +54,20 @@ public final class BuildRows {
       """;
 
   private static final String ANY_UNFINISHED =
-      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < 4 LIMIT 1";
+      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < {BUILD_COMPLETED} LIMIT 1";
   private static final String BY_SUGGESTION =
-      "SELECT key FROM builds WHERE state < 4 AND suggested_asset_id = ? ORDER BY key";
+      "SELECT key FROM builds WHERE state < {BUILD_COMPLETED} AND suggested_asset_id = ? ORDER BY key";
   private static final String BY_BUILD_ID =
-      "SELECT key FROM builds WHERE state < 4 AND build_id = ? ORDER BY key";
+      "SELECT key FROM builds WHERE state < {BUILD_COMPLETED} AND build_id = ? ORDER BY key";
   private static final String BY_IMAGE =
-      "SELECT key FROM builds WHERE state < 4 AND image = ? AND type IN (0, ?) ORDER BY key";
+      "SELECT key FROM builds WHERE state < {BUILD_COMPLETED} AND image = ? AND type IN (0, ?) ORDER BY key";
 
   private static final String OF_RESULT =
       """
       SELECT key FROM builds
         WHERE (?1 <> '' AND build_id = ?1)
-          OR (suggested_asset_id = ?2 AND (state < 4 OR (state = 5 AND image = ?3)))
-          OR (asset_id = ?2 AND state = 4 AND EXISTS (SELECT 1 FROM assets WHERE id = ?2))
+          OR (suggested_asset_id = ?2 AND (state < {BUILD_COMPLETED} OR (state = {BUILD_FAILED} AND image = ?3)))
+          OR (asset_id = ?2 AND state = {BUILD_COMPLETED} AND EXISTS (SELECT 1 FROM assets WHERE id = ?2))
         ORDER BY state >= 4, build_id = ?1 DESC, since_millis DESC, key LIMIT 1
       """;
 
@@ -109,7 +110,8 @@ public final class BuildRows {
   }
 
   public long countUnfinished() {
-    return sql.integer("SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < 4");
+    return sql.integer(
+        "SELECT count(*) FROM builds INDEXED BY builds_unfinished WHERE state < {BUILD_COMPLETED}");
   }
 
   public void insert(Build build, AssetType type) {

@@ -20,7 +20,7 @@ public final class GarbageCandidates {
       "SELECT "
           + AssetRows.COLUMNS
           + """
-           FROM assets AS a WHERE a.id > ? AND a.status IN (2, 4)
+           FROM assets AS a WHERE a.id > ? AND a.status IN ({AVAILABLE}, {ERROR})
             AND %s AND (a.lease_count = 0 OR a.lease_count = (
               SELECT count(*) FROM leases AS l LEFT JOIN sessions AS s ON s.id = l.session_id
               WHERE l.asset_id = a.id AND coalesce(l.expires_at, s.expires_at) <= ?))

@@ -25,7 +25,7 @@ public final class ProtectedKernels {
       SELECT a.id, a.status,
         coalesce((SELECT value FROM asset_labels WHERE asset_id = a.id AND key = 'arch'), ''),
         EXISTS (SELECT 1 FROM asset_labels WHERE asset_id = a.id AND key = 'default' AND value = 'true')
-      FROM assets AS a WHERE a.type = ? AND a.status <> 3 ORDER BY a.created_at DESC, a.id DESC
+      FROM assets AS a WHERE a.type = ? AND a.status <> {DELETING} ORDER BY a.created_at DESC, a.id DESC
       """;
 
   private ProtectedKernels() {}

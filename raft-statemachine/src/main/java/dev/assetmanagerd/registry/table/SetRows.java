@@ -24,7 +24,7 @@ public record SetRows(Sql sql, int formatLevel) {
           "CREATE INDEX set_members_by_asset ON set_members (asset_id, set_id)");
 
   /** The negation of {@link #isFile} in SQL, to append to a type column. */
-  public static final String NO_FILE = " NOT IN (6, 7)";
+  public static final String NO_FILE = " NOT IN ({SET_FILE}, {SNAPSHOT_FILE})";
 
   /** Whether an asset was uploaded for a set. */
   public static boolean isFile(AssetOrBuilder asset) {
@@ -63,7 +63,7 @@ public record SetRows(Sql sql, int formatLevel) {
   public boolean lacksMember(String setId) {
     return FormatFeature.SET_STATUS.isIn(formatLevel)
         && !ids(
-                "SELECT id FROM set_members CROSS JOIN assets ON id = asset_id WHERE set_id = ? AND status = 4 LIMIT 1",
+                "SELECT id FROM set_members CROSS JOIN assets ON id = asset_id WHERE set_id = ? AND status = {ERROR} LIMIT 1",
                 setId)
             .isEmpty();
   }
@@ -101,7 +101,7 @@ public record SetRows(Sql sql, int formatLevel) {
     String query =
         """
         SELECT a.id FROM assets AS a INDEXED BY assets_by_location
-          WHERE location = ?2 AND status <> 3 AND a.id < ?3 AND %s
+          WHERE location = ?2 AND status <> {DELETING} AND a.id < ?3 AND %s
             AND (type %s OR EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id AND %s))
           LIMIT 1
         """
@@ -124,7 +124,7 @@ public record SetRows(Sql sql, int formatLevel) {
    */
   public boolean isLeased(String checksum) {
     return !ids(
-            "SELECT s.id FROM assets AS a CROSS JOIN set_members ON asset_id = a.id CROSS JOIN assets AS s ON s.id = set_id WHERE a.checksum = ? AND a.type <> 7 AND s.lease_count > 0 LIMIT 1",
+            "SELECT s.id FROM assets AS a CROSS JOIN set_members ON asset_id = a.id CROSS JOIN assets AS s ON s.id = set_id WHERE a.checksum = ? AND a.type <> {SNAPSHOT_FILE} AND s.lease_count > 0 LIMIT 1",
             checksum)
         .isEmpty();
   }

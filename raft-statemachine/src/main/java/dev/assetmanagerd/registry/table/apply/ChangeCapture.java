@@ -47,8 +47,8 @@ public final class ChangeCapture {
   private static final String ASSET = "ROW.id, ROW.id";
   private static final String LEASE = "ROW.id, ROW.asset_id, ROW.acquired_by, ROW.session_id";
   private static final String BUILD =
-      "ROW.key, ROW.asset_id, ROW.image, CASE ROW.state WHEN 1 THEN 'pending' WHEN 4 THEN 'completed'"
-          + " WHEN 5 THEN 'failed' ELSE 'building' END, iif(ROW.state = 4, 100, ROW.percent), ROW.error";
+      "ROW.key, ROW.asset_id, ROW.image, CASE ROW.state WHEN {BUILD_WANTED} THEN 'pending' WHEN {BUILD_COMPLETED} THEN 'completed'"
+          + " WHEN {BUILD_FAILED} THEN 'failed' ELSE 'building' END, iif(ROW.state = {BUILD_COMPLETED}, 100, ROW.percent), ROW.error";
 
   private record RowChange(Change.Kind kind, Change.Action action, List<String> columns) {
     /** Orders changes so that an asset is added before its leases, and removed after them. */
@@ -96,8 +96,8 @@ public final class ChangeCapture {
         Change.Kind.KIND_ASSET,
         ASSET,
         "INSERT ON assets",
-        "UPDATE OF status, location ON assets WHEN NEW.status <> 3",
-        "UPDATE OF status ON assets WHEN NEW.status = 3");
+        "UPDATE OF status, location ON assets WHEN NEW.status <> {DELETING}",
+        "UPDATE OF status ON assets WHEN NEW.status = {DELETING}");
     watch(
         Change.Kind.KIND_LEASE,
         LEASE,

@@ -107,7 +107,7 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
 
   /** Extends the hold to the condemned blobs. Safe only while none of them is being deleted. */
   public void holdCondemned() {
-    sql.update("DELETE FROM blob_tombstones WHERE state = 1 AND content <> ''");
+    sql.update("DELETE FROM blob_tombstones WHERE state = {CONDEMNED} AND content <> ''");
   }
 
   /** Whether sets have the blob as their manifest, which contains no data of a guest. */
@@ -130,7 +130,7 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
         isManifest(location)
             ? List.of()
             : sql.list(
-                "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?1 AND status <> 3 UNION ALL SELECT id FROM deleted_assets WHERE location = ?1 LIMIT ?2",
+                "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?1 AND status <> {DELETING} UNION ALL SELECT id FROM deleted_assets WHERE location = ?1 LIMIT ?2",
                 row -> row.text(1),
                 location,
                 limit);

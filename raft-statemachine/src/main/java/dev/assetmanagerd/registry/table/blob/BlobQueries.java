@@ -25,39 +25,41 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BlobQueries {
   static final String CONDEMNED =
-      "SELECT backend, location FROM blob_tombstones WHERE state = 1"
+      "SELECT backend, location FROM blob_tombstones WHERE state = {CONDEMNED}"
           + " ORDER BY backend, location LIMIT ?";
   static final String STORED =
       "SELECT "
           + AssetRows.COLUMNS
-          + " FROM assets AS a WHERE a.id > ? AND a.backend = ? AND a.status IN (2, 4)"
+          + " FROM assets AS a WHERE a.id > ? AND a.backend = ? AND a.status IN ({AVAILABLE}, {ERROR})"
           + " ORDER BY a.id LIMIT ?";
   private static final String STORED_LOCATIONS =
       "SELECT location FROM assets INDEXED BY assets_by_location"
-          + " WHERE location > ? AND backend = ? AND status IN (2, 4)"
+          + " WHERE location > ? AND backend = ? AND status IN ({AVAILABLE}, {ERROR})"
           + " GROUP BY location ORDER BY location LIMIT ?";
   private static final String STORED_AT =
       "SELECT "
           + AssetRows.COLUMNS
           + " FROM assets AS a INDEXED BY assets_by_location"
-          + " WHERE a.location = ? AND a.backend = ? AND a.status IN (2, 4) LIMIT ?";
+          + " WHERE a.location = ? AND a.backend = ? AND a.status IN ({AVAILABLE}, {ERROR}) LIMIT ?";
   private static final String ALL_STORED =
       "SELECT DISTINCT backend, location, checksum, size_bytes FROM assets"
-          + " WHERE status IN (2, 4) ORDER BY location, backend, checksum, size_bytes";
+          + " WHERE status IN ({AVAILABLE}, {ERROR}) ORDER BY location, backend, checksum, size_bytes";
   private static final String RESERVED =
       "SELECT 1 FROM blob_reservations WHERE expires_at > ? LIMIT 1";
   private static final String UNFINISHED =
-      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < 4 LIMIT 1";
+      "SELECT 1 FROM builds INDEXED BY builds_unfinished WHERE state < {BUILD_COMPLETED} LIMIT 1";
   private static final String KEPT_FAILURE =
-      "SELECT 1 FROM builds WHERE state = 5 AND not_before_millis > ? LIMIT 1";
+      "SELECT 1 FROM builds WHERE state = {BUILD_FAILED} AND not_before_millis > ? LIMIT 1";
 
   private static final String DELETING =
-      "SELECT " + AssetRows.COLUMNS + " FROM assets AS a WHERE a.status = 3 ORDER BY a.id LIMIT ?";
+      "SELECT "
+          + AssetRows.COLUMNS
+          + " FROM assets AS a WHERE a.status = {DELETING} ORDER BY a.id LIMIT ?";
   private static final String SPENT =
       "EXISTS (SELECT 1 FROM snapshots AS s CROSS JOIN assets AS a ON a.id = s.id WHERE s.id = %s AND s.expires_at <= ?2"
           + " AND a.lease_count = 0 AND NOT EXISTS (SELECT 1 FROM channel_assets WHERE asset_id = s.id))";
   private static final String LIVE_REFERENCES =
-      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> 3";
+      "SELECT count(*) FROM assets WHERE location = ? AND backend IN (?, ?) AND status <> {DELETING}";
 
   /**
    * A blob with the checksum and size that its assets record.
@@ -87,7 +89,7 @@ public final class BlobQueries {
 
   public long countCondemned() {
     return sql.integer(
-        "SELECT count(*) FROM blob_tombstones INDEXED BY blobs_condemned WHERE state = 1");
+        "SELECT count(*) FROM blob_tombstones INDEXED BY blobs_condemned WHERE state = {CONDEMNED}");
   }
 
   /** The locations of all reservations, including expired ones that have not been dropped yet. */
@@ -146,8 +148,8 @@ public final class BlobQueries {
         FormatFeature.SETS.isIn(formatLevel)
             ? "SELECT coalesce(set_id, id) FROM assets INDEXED BY assets_by_location LEFT JOIN set_members ON asset_id = iif(type"
                 + SetRows.NO_FILE
-                + ", NULL, id) WHERE location = ? AND status <> 3"
-            : "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND status <> 3",
+                + ", NULL, id) WHERE location = ? AND status <> {DELETING}"
+            : "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND status <> {DELETING}",
         row -> {
           String user = row.text(1);
           return !isSpent(AssetRows.find(sql, user).orElseThrow().build())
@@ -251,8 +253,8 @@ public final class BlobQueries {
             "SELECT "
                 + AssetRows.COLUMNS
                 + (FormatFeature.BOUNDED_WORK.isIn(formatLevel)
-                    ? " FROM assets AS a INDEXED BY assets_lost_by_id WHERE a.status = 4"
-                    : " FROM assets AS a WHERE +a.status = 4")
+                    ? " FROM assets AS a INDEXED BY assets_lost_by_id WHERE a.status = {ERROR}"
+                    : " FROM assets AS a WHERE +a.status = {ERROR}")
                 + " AND a.id > ? ORDER BY a.id LIMIT ?",
             AssetRows::fromRow,
             afterId,
@@ -280,9 +282,9 @@ public final class BlobQueries {
     int number = backend.getNumber();
     List<String> live =
         sql.list(
-            "SELECT DISTINCT location FROM assets WHERE checksum = ? AND +backend IN (?, ?) AND +status <> 3"
+            "SELECT DISTINCT location FROM assets WHERE checksum = ? AND +backend IN (?, ?) AND +status <> {DELETING}"
                 + (FormatFeature.BLOB_WRITERS.isIn(formatLevel)
-                    ? " AND (type <> 5 OR location NOT IN (SELECT location FROM blob_writers))"
+                    ? " AND (type <> {SET} OR location NOT IN (SELECT location FROM blob_writers))"
                     : ""),
             row -> row.text(1),
             checksum,

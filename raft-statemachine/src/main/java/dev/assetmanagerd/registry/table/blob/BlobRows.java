@@ -27,12 +27,12 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
   private static final long UNIQUE_GONE_MILLIS = 60_000;
 
   private static final String CONDEMNED =
-      "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ? AND state = 1";
+      "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ? AND state = {CONDEMNED}";
   private static final String TOMBSTONE =
       "SELECT 1 FROM blob_tombstones WHERE location = ? AND backend = ?"
-          + " AND (state = 1 OR forget_at > ?)";
+          + " AND (state = {CONDEMNED} OR forget_at > ?)";
   private static final String NEEDED =
-      "SELECT 1 FROM assets WHERE location = ? AND backend IN (?, ?) AND status IN (2, 4) LIMIT 1";
+      "SELECT 1 FROM assets WHERE location = ? AND backend IN (?, ?) AND status IN ({AVAILABLE}, {ERROR}) LIMIT 1";
   private static final String CLAIMED =
       "SELECT 1 FROM assets WHERE location = ? AND backend IN (?, ?) LIMIT 1";
   private static final String RECORDED =
@@ -43,12 +43,12 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
   private static final String CONDEMN =
       """
       INSERT INTO blob_tombstones (location, backend, state, content, number, forget_at)
-        VALUES (?, ?, 1, ?, ?, NULL)
-        ON CONFLICT (location, backend) DO UPDATE SET state = 1, forget_at = NULL
+        VALUES (?, ?, {CONDEMNED}, ?, ?, NULL)
+        ON CONFLICT (location, backend) DO UPDATE SET state = {CONDEMNED}, forget_at = NULL
       """;
   private static final String GONE =
-      "UPDATE blob_tombstones SET state = 2, forget_at = ?"
-          + " WHERE location = ? AND backend = ? AND state = 1";
+      "UPDATE blob_tombstones SET state = {GONE}, forget_at = ?"
+          + " WHERE location = ? AND backend = ? AND state = {CONDEMNED}";
   private static final String FORGET =
       """
       DELETE FROM blob_tombstones WHERE (location, backend) IN (

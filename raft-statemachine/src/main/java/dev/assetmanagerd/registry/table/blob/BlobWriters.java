@@ -33,7 +33,7 @@ public record BlobWriters(Sql sql, int formatLevel, long clockMillis) {
       SELECT location FROM blob_writers AS w
       WHERE vm = ?1 AND uid IN (?2, '') AND location >= ?3 AND location < ?3 || '/'
         AND (EXISTS (SELECT 1 FROM assets INDEXED BY assets_by_location
-            WHERE location = w.location AND backend = ?4 AND status <> 3 AND size_bytes = ?5)
+            WHERE location = w.location AND backend = ?4 AND status <> {DELETING} AND size_bytes = ?5)
           OR EXISTS (SELECT 1 FROM blob_reservations
             WHERE location = w.location AND backend = ?4 AND expires_at > ?6 AND size_bytes = ?5))
       ORDER BY uid DESC, location LIMIT 1

@@ -35,10 +35,10 @@ public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
 
   /** Selects the number of the latest backup, including one that is still in progress. */
   private static final String LAST_BACKUP =
-      "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number DESC LIMIT 1";
+      "SELECT number FROM backups WHERE state IN ({BACKUP_PENDING}, {BACKUP_COMPLETE}) ORDER BY number DESC LIMIT 1";
 
   private static final String FIRST_BACKUP =
-      "SELECT number FROM backups WHERE state IN (1, 2) ORDER BY number LIMIT 1";
+      "SELECT number FROM backups WHERE state IN ({BACKUP_PENDING}, {BACKUP_COMPLETE}) ORDER BY number LIMIT 1";
   private static final String KEEP =
       """
       INSERT INTO kept_blobs (location, backend, last_backup) VALUES (?, ?, ?)
@@ -171,7 +171,7 @@ public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
    */
   private boolean isBackupRunning() {
     List<String> lineages =
-        sql.list("SELECT lineage FROM backups WHERE state = 1", row -> row.text(1));
+        sql.list("SELECT lineage FROM backups WHERE state = {BACKUP_PENDING}", row -> row.text(1));
     if (lineages.isEmpty() || !FormatFeature.RECONCILIATION.isIn(formatLevel)) {
       return !lineages.isEmpty();
     }

@@ -56,7 +56,7 @@ public record DeletedPathChecksums(Sql sql, int formatLevel) {
     return recorded.or(
         () ->
             sql.first(
-                "SELECT checksum FROM assets WHERE location = ? AND +status = 3 LIMIT 1",
+                "SELECT checksum FROM assets WHERE location = ? AND +status = {DELETING} LIMIT 1",
                 row -> row.text(1),
                 location));
   }

@@ -155,7 +155,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             WITH expired AS (SELECT id FROM snapshots WHERE vm = ?1 AND +expires_at <= ?2 AND %1$s = ?4)
             SELECT location FROM expired CROSS JOIN assets USING (id)
             UNION ALL SELECT location FROM expired CROSS JOIN set_members ON set_id = expired.id
-              CROSS JOIN assets ON assets.id = asset_id WHERE +type = 7
+              CROSS JOIN assets ON assets.id = asset_id WHERE +type = {SNAPSHOT_FILE}
             UNION ALL SELECT location FROM former_blobs WHERE vm = ?1 AND %1$s = ?4
             LIMIT ?3
             """
@@ -292,7 +292,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
         .flatMap(
             blob ->
                 sql.first(
-                    "SELECT 1 FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> 3 LIMIT 1",
+                    "SELECT 1 FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> {DELETING} LIMIT 1",
                     row -> true,
                     blob.checksum()))
         .isPresent();

@@ -79,7 +79,7 @@ public final class StoreRows {
 
   private static String needed(String condition) {
     return Stream.of(
-            "(SELECT * FROM assets WHERE status IN (2, 4))",
+            "(SELECT * FROM assets WHERE status IN ({AVAILABLE}, {ERROR}))",
             "deleted_assets",
             "(SELECT *, '' AS checksum, 0 AS size_bytes FROM kept_blobs)")
         .map(
@@ -120,7 +120,7 @@ public final class StoreRows {
   /** The locations of the newest available assets in the store. */
   public List<String> newestLocations(int limit) {
     return sql.list(
-        "SELECT location FROM assets WHERE status <> 3 AND +status = 2 AND "
+        "SELECT location FROM assets WHERE status <> {DELETING} AND +status = {AVAILABLE} AND "
             + STORED
             + " ORDER BY created_at DESC, id DESC LIMIT ?",
         row -> row.text(1),
@@ -146,7 +146,7 @@ public final class StoreRows {
   /** Says who needs a blob, for messages: the first of its assets, or a backup. */
   public String neededBy(String location) {
     return sql.first(
-            "SELECT 'asset ' || id FROM assets WHERE location = ?1 AND status IN (2, 4) UNION ALL"
+            "SELECT 'asset ' || id FROM assets WHERE location = ?1 AND status IN ({AVAILABLE}, {ERROR}) UNION ALL"
                 + " SELECT 'deleted asset ' || id FROM deleted_assets WHERE location = ?1 ORDER BY 1 LIMIT 1",
             row -> row.text(1),
             location)

@@ -22,16 +22,16 @@ public record LeaseWriter(
 
   private static final String GRANT =
       "UPDATE assets SET lease_count = lease_count + 1, last_accessed_at = ?"
-          + " WHERE id = ? AND status = 2";
+          + " WHERE id = ? AND status = {AVAILABLE}";
   private static final String GRANT_ON_BOTH_CLOCKS =
       "UPDATE assets SET lease_count = lease_count + 1, last_accessed_at = ?, used_at = ?"
-          + " WHERE id = ? AND status = 2";
+          + " WHERE id = ? AND status = {AVAILABLE}";
   private static final String INSERT =
       "INSERT INTO leases (id, asset_id, acquired_by, acquired_at, expires_at, ttl_millis,"
           + " session_id) VALUES (?, ?, ?, ?, ?, ?, ?)";
   private static final String DELETE = "DELETE FROM leases WHERE id = ?";
   private static final String COUNT =
-      "UPDATE assets SET lease_count = lease_count + 1 WHERE id = ? AND status = 2";
+      "UPDATE assets SET lease_count = lease_count + 1 WHERE id = ? AND status = {AVAILABLE}";
   private static final String UNCOUNT =
       "UPDATE assets SET lease_count = lease_count - 1 WHERE id = ?";
   private static final String UNCOUNT_AND_USE =

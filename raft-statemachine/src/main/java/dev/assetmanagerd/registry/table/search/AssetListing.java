@@ -117,7 +117,7 @@ public final class AssetListing {
     String index =
         rareStatus ? "assets_by_rare_status" : typed ? "assets_listing_by_type" : "assets_listing";
     builder.add("SELECT " + AssetRows.COLUMNS + " FROM assets AS a INDEXED BY " + index);
-    builder.add(rareStatus ? " WHERE a.status <> 2" : " WHERE a.status <> 3");
+    builder.add(rareStatus ? " WHERE a.status <> {AVAILABLE}" : " WHERE a.status <> {DELETING}");
     if (query.status() != AssetStatus.ASSET_STATUS_UNSPECIFIED) {
       builder.add(" AND a.status = ?", query.status().getNumber());
     }
@@ -143,7 +143,7 @@ public final class AssetListing {
     } else {
       builder.add(" AND d.type" + SetRows.NO_FILE);
     }
-    builder.add(" AND a.status <> 3");
+    builder.add(" AND a.status <> {DELETING}");
     if (query.status() != AssetStatus.ASSET_STATUS_UNSPECIFIED) {
       builder.add(" AND a.status = ?", query.status().getNumber());
     }

@@ -31,7 +31,7 @@ public final class AssetSearch {
   private static final String COUNT =
       "SELECT (SELECT total(assets) FROM type_counts WHERE "
           + OF_TYPE
-          + ") - (SELECT count(*) FROM assets INDEXED BY assets_deleting WHERE status = 3 AND "
+          + ") - (SELECT count(*) FROM assets INDEXED BY assets_deleting WHERE status = {DELETING} AND "
           + OF_TYPE
           + ")";
 
@@ -149,7 +149,7 @@ public final class AssetSearch {
       return ids(all + order, limit);
     }
     String first =
-        "SELECT a.number FROM %s WHERE a.status <> 3%s%s LIMIT %s"
+        "SELECT a.number FROM %s WHERE a.status <> {DELETING}%s%s LIMIT %s"
             .formatted(orderedTable, after, order, filter.bind((offset + limit) * TRIED_PER_MATCH));
     List<String> page = ids(rowsOf(first) + " WHERE " + filter.condition(), limit);
     // The sort index contains the row numbers, so SQLite reads only the rows of candidates. The

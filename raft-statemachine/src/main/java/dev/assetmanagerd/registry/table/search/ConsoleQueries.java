@@ -20,10 +20,10 @@ public final class ConsoleQueries {
   private static final int PAGE = 100;
   private static final String LARGEST = " GROUP BY 1 ORDER BY 3 DESC, 2 DESC, 1 LIMIT 20";
   private static final String TYPES =
-      "SELECT type, count(*), total(size_bytes) FROM assets NOT INDEXED WHERE status <> 3";
+      "SELECT type, count(*), total(size_bytes) FROM assets NOT INDEXED WHERE status <> {DELETING}";
   private static final String LABELS =
       "SELECT key || '=' || value, count(*), total(size_bytes)"
-          + " FROM asset_labels CROSS JOIN assets ON id = asset_id WHERE status <> 3";
+          + " FROM asset_labels CROSS JOIN assets ON id = asset_id WHERE status <> {DELETING}";
   private static final String HOSTS = "SELECT host, sum(lease_count), 0 FROM sessions";
 
   private final Sql sql;
@@ -36,7 +36,7 @@ public final class ConsoleQueries {
 
   /** Returns a page of matching assets, and the total number of matches. */
   public SearchAssetsResponse search(SearchAssetsRequest request) {
-    StringBuilder from = new StringBuilder(" FROM assets AS a WHERE a.status <> 3");
+    StringBuilder from = new StringBuilder(" FROM assets AS a WHERE a.status <> {DELETING}");
     List<Object> arguments = new ArrayList<>();
     if (!request.getText().isEmpty()) {
       from.append(" AND instr(lower(a.name || char(10) || a.id), lower(?)) > 0");

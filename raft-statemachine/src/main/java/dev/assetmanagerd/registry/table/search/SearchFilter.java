@@ -42,7 +42,7 @@ public final class SearchFilter {
   private final boolean hasChannels;
   private final boolean atMostByType;
   private final List<Object> parameters = new ArrayList<>();
-  private final List<String> conditions = new ArrayList<>(List.of("a.status <> 3"));
+  private final List<String> conditions = new ArrayList<>(List.of("a.status <> {DELETING}"));
 
   /** Selective conditions that can use an index, the most selective first. */
   private final List<String> narrow = new ArrayList<>();
@@ -93,7 +93,10 @@ public final class SearchFilter {
       conditions.add("a.status = " + status);
     } else if (status != 0) {
       // SQLite uses the index of rare statuses only if the query repeats its condition.
-      narrow.add("a.id IN (SELECT id FROM assets WHERE status <> 2 AND status = " + status + ")");
+      narrow.add(
+          "a.id IN (SELECT id FROM assets WHERE status <> {AVAILABLE} AND status = "
+              + status
+              + ")");
     }
     conditions.addAll(narrow);
     words(request.getText()).forEach(this::addWord);
@@ -198,7 +201,7 @@ public final class SearchFilter {
       return Optional.empty();
     }
     if (!narrow.isEmpty()) {
-      return Optional.of(where + "a.status <> 3 AND " + narrow.get(0));
+      return Optional.of(where + "a.status <> {DELETING} AND " + narrow.get(0));
     }
     String query = inText.stream().limit(TRIGRAMS_MAX).collect(Collectors.joining(" AND "));
     return Optional.of(

@@ -110,15 +110,15 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
             : "";
     return ("("
             + recorded
-            + "EXISTS (SELECT 1 FROM assets AS part WHERE part.id = %1$s AND part.type = 7)"
-            + " OR EXISTS (SELECT 1 FROM set_members AS m CROSS JOIN assets AS part ON part.id = m.asset_id WHERE m.set_id = %1$s AND part.type = 7))")
+            + "EXISTS (SELECT 1 FROM assets AS part WHERE part.id = %1$s AND part.type = {SNAPSHOT_FILE})"
+            + " OR EXISTS (SELECT 1 FROM set_members AS m CROSS JOIN assets AS part ON part.id = m.asset_id WHERE m.set_id = %1$s AND part.type = {SNAPSHOT_FILE}))")
         .formatted(id);
   }
 
   /** Whether the caller may access any asset with this checksum. */
   public boolean hasBytes(String checksum) {
     return context.sql.any(
-        "SELECT id FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> 3",
+        "SELECT id FROM assets INDEXED BY assets_by_checksum WHERE checksum = ? AND status <> {DELETING}",
         row -> !hides(row.text(1)),
         checksum);
   }

@@ -271,7 +271,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   public long countSaves() {
     return FormatFeature.SNAPSHOTS.isIn(formatLevel)
         ? sql.integer(
-            "SELECT count(*) FROM snapshots CROSS JOIN assets USING (id) WHERE vm > '' AND status <> 3")
+            "SELECT count(*) FROM snapshots CROSS JOIN assets USING (id) WHERE vm > '' AND status <> {DELETING}")
         : 0;
   }
 
