@@ -293,7 +293,7 @@ public final class RegistryView {
   public List<String> recordedMembers() {
     return !has(FormatFeature.MEMBER_NOTES)
         ? List.of()
-        : open().list("SELECT id FROM noted_members ORDER BY id", row -> row.text(1));
+        : open().texts("SELECT id FROM noted_members ORDER BY id");
   }
 
   /** The cluster clock in milliseconds. */
@@ -340,7 +340,7 @@ public final class RegistryView {
 
   /** Whether there are assets for which {@link #isIdle} uses the cluster clock. */
   public boolean measuresIdleness() {
-    return has(FormatFeature.ASSET_USE) && open().first(ANY_ASSET, row -> true).isPresent();
+    return has(FormatFeature.ASSET_USE) && open().exists(ANY_ASSET);
   }
 
   /**
@@ -358,7 +358,7 @@ public final class RegistryView {
 
   /** Whether rows of a single-node daemon were imported. */
   public boolean hasImports() {
-    return has(FormatFeature.IMPORTS) && open().first(ANY_IMPORT, row -> true).isPresent();
+    return has(FormatFeature.IMPORTS) && open().exists(ANY_IMPORT);
   }
 
   /**
@@ -390,7 +390,7 @@ public final class RegistryView {
 
   /** Whether any asset has this checksum. */
   public boolean hasContent(String checksum) {
-    return open().first(CHECKSUM, row -> true, checksum).isPresent();
+    return open().exists(CHECKSUM, checksum);
   }
 
   /** Returns the {@code asset pull} request stored for a build; empty for an automatic build. */
@@ -409,7 +409,7 @@ public final class RegistryView {
         "SELECT id FROM assets %s WHERE source_image = ? AND source_image <> '' AND status = {AVAILABLE} ORDER BY created_at DESC, id DESC LIMIT ?"
             .formatted(
                 has(FormatFeature.BOUNDED_WORK) ? "INDEXED BY assets_by_source" : "NOT INDEXED");
-    return open().list(query, row -> row.text(1), sourceImage, limit).stream()
+    return open().texts(query, sourceImage, limit).stream()
         .flatMap(id -> asset(id).stream())
         .toList();
   }
@@ -420,9 +420,7 @@ public final class RegistryView {
         "SELECT id FROM assets %s WHERE source_image >= ?1 AND source_image < ?1 || char(1114111) AND source_image <> '' AND status = {AVAILABLE} ORDER BY created_at DESC, id DESC LIMIT ?2"
             .formatted(
                 has(FormatFeature.BOUNDED_WORK) ? "INDEXED BY assets_by_source" : "NOT INDEXED");
-    return open().list(query, row -> row.text(1), prefix, limit).stream()
-        .flatMap(id -> asset(id).stream())
-        .toList();
+    return open().texts(query, prefix, limit).stream().flatMap(id -> asset(id).stream()).toList();
   }
 
   /** The ids of the assets that callers have leased through a host's agent. */
@@ -442,7 +440,7 @@ public final class RegistryView {
   /** Whether anything can expire, so that the cluster clock must advance. */
   public boolean hasDeadlines() {
     return snapshots().hasDeadlines()
-        || open().first(DEADLINE, row -> true).isPresent()
+        || open().exists(DEADLINE)
         || uploads().any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()

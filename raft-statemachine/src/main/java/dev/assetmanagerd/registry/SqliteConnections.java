@@ -117,13 +117,11 @@ final class SqliteConnections {
   private static void verifyContent(Path file, boolean indexes) {
     try (Sql sql = reader(file)) {
       List<String> damage =
-          sql.list(
-              indexes ? "PRAGMA integrity_check(10)" : "PRAGMA quick_check(10)",
-              row -> row.text(1));
+          sql.texts(indexes ? "PRAGMA integrity_check(10)" : "PRAGMA quick_check(10)");
       if (!damage.equals(List.of("ok"))) {
         throw new RegistryException(file + " is damaged: " + String.join("; ", damage));
       }
-      if (sql.first("PRAGMA foreign_key_check", row -> true).isPresent()) {
+      if (sql.exists("PRAGMA foreign_key_check")) {
         throw new RegistryException(file + " is damaged: a row refers to one that does not exist");
       }
       sql.first(

@@ -356,9 +356,8 @@ record AssetHandler(Transaction tx) {
   void healWith(RegisterAsset file) {
     Asset stored = file.getAsset();
     for (String id :
-        tx.sql.list(
+        tx.sql.texts(
             tx.has(FormatFeature.BOUNDED_WORK) ? LOST_BY_INDEX : LOST,
-            row -> row.text(1),
             stored.getChecksum(),
             stored.getBackendValue(),
             stored.getSizeBytes())) {

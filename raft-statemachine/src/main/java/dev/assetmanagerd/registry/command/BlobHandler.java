@@ -325,15 +325,12 @@ record BlobHandler(Transaction tx) {
 
   private BlobReserved reserved(ReserveBlob command, String location) {
     boolean stored =
-        tx.sql
-            .first(
-                AVAILABLE_AT,
-                row -> true,
-                location,
-                command.getBackendValue(),
-                command.getChecksum(),
-                command.getSizeBytes())
-            .isPresent();
+        tx.sql.exists(
+            AVAILABLE_AT,
+            location,
+            command.getBackendValue(),
+            command.getChecksum(),
+            command.getSizeBytes());
     return BlobReserved.newBuilder()
         .setReservationId(command.getReservationId())
         .setLocation(location)

@@ -170,10 +170,9 @@ record ErasureSteps(Transaction tx, int backend) {
     if (!tx.holders().isManifest(location) && !isCommon(location)) {
       new ForcedDeletions(tx)
           .delete(
-              tx.sql.list(
+              tx.sql.texts(
                   "SELECT id FROM assets AS a INDEXED BY assets_by_location WHERE location = ? AND type = {SNAPSHOT_FILE} AND status <> {DELETING}"
                       + " AND NOT EXISTS (SELECT 1 FROM deleted_members WHERE asset_id = a.id) ORDER BY +id",
-                  row -> row.text(1),
                   location));
       for (DeletedAssetRows.Deletion file : tx.deleted().filesAt(location)) {
         Asset asset = file.record().getAsset();
@@ -191,18 +190,15 @@ record ErasureSteps(Transaction tx, int backend) {
    */
   private boolean isCommon(String location) {
     return tx.writers().of(location).isEmpty()
-        && tx.sql
-            .first(
-                """
+        && tx.sql.exists(
+            """
                 SELECT 1 FROM assets AS a INDEXED BY assets_by_location
                 WHERE location = ?1 AND EXISTS (SELECT 1 FROM set_members WHERE asset_id = a.id LIMIT 1)
                 UNION ALL SELECT 1 FROM deleted_assets AS d
                 WHERE location = ?1 AND EXISTS (SELECT 1 FROM deleted_members WHERE asset_id = d.id LIMIT 1)
                 LIMIT 1 OFFSET 7
                 """,
-                row -> true,
-                location)
-            .isPresent();
+            location);
   }
 
   private boolean hasErasedWriter(String location) {

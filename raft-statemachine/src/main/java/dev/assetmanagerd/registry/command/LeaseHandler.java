@@ -191,7 +191,7 @@ record LeaseHandler(Transaction tx) {
   }
 
   private boolean exists(String leaseId) {
-    return tx.sql.first(LEASE_EXISTS, row -> true, leaseId).isPresent();
+    return tx.sql.exists(LEASE_EXISTS, leaseId);
   }
 
   private static Life life(long ttlSeconds, String sessionId) {

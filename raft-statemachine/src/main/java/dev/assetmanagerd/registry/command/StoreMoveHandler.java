@@ -89,9 +89,8 @@ record StoreMoveHandler(Transaction tx) {
 
   private void recordWhatStaysBehind() {
     List<String> lost =
-        tx.sql.list(
-            "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id",
-            row -> row.text(1));
+        tx.sql.texts(
+            "SELECT id FROM store_copies JOIN assets USING (location, checksum) WHERE damaged ORDER BY id");
     var unused =
         new BlobHandler(tx).record(NoteBlobs.newBuilder().addAllMissingAssetIds(lost).build());
     for (long number :

@@ -65,9 +65,8 @@ record UidMigration(Tables tables) {
   }
 
   private List<String> withoutRecord(String after) {
-    return tables.sql.list(
+    return tables.sql.texts(
         "SELECT name FROM vms WHERE name > ? AND length(record) = 0 ORDER BY name LIMIT ?",
-        row -> row.text(1),
         after,
         PAGE);
   }

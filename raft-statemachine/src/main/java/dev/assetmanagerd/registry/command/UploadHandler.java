@@ -106,7 +106,7 @@ public record UploadHandler(Transaction tx) {
     if (malformed != null) {
       return malformed;
     }
-    if (tx.sql.first(EXISTS, row -> true, command.getUploadId()).isPresent()) {
+    if (tx.sql.exists(EXISTS, command.getUploadId())) {
       return Rejections.invalid(
           "upload_id", "the upload \"" + command.getUploadId() + "\" exists already");
     }
@@ -225,15 +225,12 @@ public record UploadHandler(Transaction tx) {
   }
 
   private boolean isRepeated(AppendUpload command) {
-    return tx.sql
-        .first(
-            SAME_PART,
-            row -> true,
-            command.getUploadId(),
-            command.getOffset(),
-            command.getSizeBytes(),
-            command.getPartId())
-        .isPresent();
+    return tx.sql.exists(
+        SAME_PART,
+        command.getUploadId(),
+        command.getOffset(),
+        command.getSizeBytes(),
+        command.getPartId());
   }
 
   private UploadState now(String uploadId) {

@@ -85,12 +85,8 @@ public record LegacyBlobRelease(Transaction tx) {
                 name ->
                     !name.isUnique()
                         || name.clockMillis() <= owner.get().getRecoveredClockMillis()
-                        || tx.sql
-                            .first(
-                                "SELECT 1 FROM unswept_blobs WHERE location = ?",
-                                row -> true,
-                                location)
-                            .isPresent())
+                        || tx.sql.exists(
+                            "SELECT 1 FROM unswept_blobs WHERE location = ?", location))
             .isPresent();
   }
 
@@ -101,9 +97,8 @@ public record LegacyBlobRelease(Transaction tx) {
   public void leaveCondemnedBlobsToSweep() {
     Set<String> locations =
         new TreeSet<>(
-            tx.sql.list(
-                "SELECT location FROM blob_tombstones WHERE state = {CONDEMNED} AND content <> ''",
-                row -> row.text(1)));
+            tx.sql.texts(
+                "SELECT location FROM blob_tombstones WHERE state = {CONDEMNED} AND content <> ''"));
     tx.sql.each(
         "SELECT record FROM erasures WHERE number > ?",
         row ->

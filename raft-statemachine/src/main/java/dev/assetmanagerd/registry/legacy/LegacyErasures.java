@@ -260,9 +260,8 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
   }
 
   private List<String> filesAt(String location, long createdSince) {
-    return tx.sql.list(
+    return tx.sql.texts(
         "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ? AND type = {SNAPSHOT_FILE} AND status <> {DELETING} AND created_at >= ? ORDER BY +id",
-        row -> row.text(1),
         location,
         createdSince);
   }

@@ -158,6 +158,18 @@ public final class Sql implements AutoCloseable {
     return rows;
   }
 
+  /** The text in the first column of all rows. The SQL must limit their number. */
+  @CheckReturnValue
+  public List<String> texts(String sql, @Nullable Object... arguments) {
+    return list(sql, row -> row.text(1), arguments);
+  }
+
+  /** Whether the query has a row. */
+  @CheckReturnValue
+  public boolean exists(String sql, @Nullable Object... arguments) {
+    return any(sql, row -> true, arguments);
+  }
+
   /** The most rows that {@link #list} has returned at once since the last call of this. */
   public int takeLongestList() {
     int longest = longestList;

@@ -42,7 +42,7 @@ public final class AssetRows {
 
   /** Cheaper than {@link #find}, because the driver fetches the name of every column each time. */
   public static boolean exists(Sql sql, String id) {
-    return sql.first("SELECT 1 FROM assets WHERE id = ?", row -> true, id).isPresent();
+    return sql.exists("SELECT 1 FROM assets WHERE id = ?", id);
   }
 
   /** Like {@link #find}, but fills in only the type, the status and the checksum. */

@@ -171,7 +171,7 @@ public final class BuildRows {
    * suggested asset id, by builderd's build id, or by its image together with its selector labels.
    */
   public List<Build> thatMade(Asset asset) {
-    if (sql.first(ANY_UNFINISHED, row -> true).isEmpty()) {
+    if (!sql.exists(ANY_UNFINISHED)) {
       return List.of();
     }
     Set<String> keys = new LinkedHashSet<>();
@@ -235,7 +235,7 @@ public final class BuildRows {
   }
 
   private List<String> keys(String query, Object... arguments) {
-    return sql.list(query, row -> row.text(1), arguments);
+    return sql.texts(query, arguments);
   }
 
   private static String label(Asset asset, String key) {

@@ -19,7 +19,7 @@ public final class ImportRows {
 
   /** Whether an earlier import created this item or found it in the registry. */
   public boolean remembered(int kind, String id) {
-    return sql.first(REMEMBERED, row -> true, kind, id).isPresent();
+    return sql.exists(REMEMBERED, kind, id);
   }
 
   public void remember(int kind, String id) {

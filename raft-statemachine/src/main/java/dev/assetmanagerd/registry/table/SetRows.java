@@ -130,9 +130,7 @@ public record SetRows(Sql sql, int formatLevel) {
   }
 
   private List<String> ids(String query, Object... arguments) {
-    return FormatFeature.SETS.isIn(formatLevel)
-        ? sql.list(query, row -> row.text(1), arguments)
-        : List.of();
+    return FormatFeature.SETS.isIn(formatLevel) ? sql.texts(query, arguments) : List.of();
   }
 
   public void add(String setId, String assetId) {

@@ -72,9 +72,8 @@ final class VmChangeCapture {
     if (FormatFeature.VMS.isIn(vms.formatLevel()) && clockMillis > vms.clockMillis()) {
       long bytes = 0;
       for (String name :
-          sql.list(
+          sql.texts(
               "SELECT name FROM vms WHERE ends_at > ? AND ends_at <= ? ORDER BY ends_at, name LIMIT ?",
-              row -> row.text(1),
               vms.clockMillis(),
               clockMillis,
               limit)) {

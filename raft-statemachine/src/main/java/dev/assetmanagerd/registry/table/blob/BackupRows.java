@@ -31,7 +31,7 @@ public final class BackupRows {
   }
 
   public boolean anything() {
-    return sql.first(ANYTHING, row -> true).isPresent();
+    return sql.exists(ANYTHING);
   }
 
   private static Backup fromRow(Row row) {

@@ -93,11 +93,8 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
     return FormatFeature.BLOB_WRITERS.isIn(formatLevel)
         && records().unswept().isPresent()
         && BlobName.parse(location).isPresent()
-        && sql.first(
-                "SELECT 1 FROM blob_writers WHERE location = ? AND hold = " + HOLD_NUMBER,
-                row -> true,
-                location)
-            .isEmpty();
+        && !sql.exists(
+            "SELECT 1 FROM blob_writers WHERE location = ? AND hold = " + HOLD_NUMBER, location);
   }
 
   /** Extends the hold to all blobs that exist now. */
@@ -129,9 +126,8 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
     List<String> files =
         isManifest(location)
             ? List.of()
-            : sql.list(
+            : sql.texts(
                 "SELECT id FROM assets INDEXED BY assets_by_location WHERE location = ?1 AND status <> {DELETING} UNION ALL SELECT id FROM deleted_assets WHERE location = ?1 LIMIT ?2",
-                row -> row.text(1),
                 location,
                 limit);
     for (String file : files) {

@@ -94,7 +94,7 @@ public final class BlobQueries {
 
   /** The locations of all reservations, including expired ones that have not been dropped yet. */
   public List<String> reservedLocations() {
-    return sql.list("SELECT DISTINCT location FROM blob_reservations", row -> row.text(1));
+    return sql.texts("SELECT DISTINCT location FROM blob_reservations");
   }
 
   /** The number of the latest backup that a blob is kept for; 0 if none is kept. */
@@ -200,7 +200,7 @@ public final class BlobQueries {
    * @param limit maximum number of locations
    */
   public List<String> storedLocations(StorageBackend backend, String after, int limit) {
-    return sql.list(STORED_LOCATIONS, row -> row.text(1), after, backend.getNumber(), limit);
+    return sql.texts(STORED_LOCATIONS, after, backend.getNumber(), limit);
   }
 
   /** AVAILABLE and ERROR assets at a location, in any order. */
@@ -240,9 +240,9 @@ public final class BlobQueries {
    * the retry of a failed build.
    */
   public boolean hasDeadlines() {
-    return sql.first(RESERVED, row -> true, clockMillis).isPresent()
-        || sql.first(UNFINISHED, row -> true).isPresent()
-        || sql.first(KEPT_FAILURE, row -> true, clockMillis).isPresent();
+    return sql.exists(RESERVED, clockMillis)
+        || sql.exists(UNFINISHED)
+        || sql.exists(KEPT_FAILURE, clockMillis);
   }
 
   /** ERROR assets, sorted by id. */
@@ -281,12 +281,11 @@ public final class BlobQueries {
   public List<String> locationsOf(StorageBackend backend, String checksum) {
     int number = backend.getNumber();
     List<String> live =
-        sql.list(
+        sql.texts(
             "SELECT DISTINCT location FROM assets WHERE checksum = ? AND +backend IN (?, ?) AND +status <> {DELETING}"
                 + (FormatFeature.BLOB_WRITERS.isIn(formatLevel)
                     ? " AND (type <> {SET} OR location NOT IN (SELECT location FROM blob_writers))"
                     : ""),
-            row -> row.text(1),
             checksum,
             number,
             BlobRows.sibling(number));

@@ -92,21 +92,21 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** Whether a location cannot be used yet, because its blob is condemned or was deleted lately. */
   public boolean tombstone(int backend, String location) {
-    return sql.first(TOMBSTONE, row -> true, location, backend, clockMillis).isPresent();
+    return sql.exists(TOMBSTONE, location, backend, clockMillis);
   }
 
   public boolean condemned(int backend, String location) {
-    return sql.first(CONDEMNED, row -> true, location, backend).isPresent();
+    return sql.exists(CONDEMNED, location, backend);
   }
 
   /** Whether the blob has a live reservation. */
   public boolean reserved(int backend, String location) {
-    return sql.first(RESERVED, row -> true, location, backend, clockMillis).isPresent();
+    return sql.exists(RESERVED, location, backend, clockMillis);
   }
 
   /** Whether an asset of any status refers to the blob. */
   boolean recorded(int backend, String location) {
-    return sql.first(RECORDED, row -> true, location, backend).isPresent();
+    return sql.exists(RECORDED, location, backend);
   }
 
   /**
@@ -114,7 +114,7 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
    * #sibling sibling} backend.
    */
   public boolean claimed(int backend, String location) {
-    return sql.first(CLAIMED, row -> true, location, backend, sibling(backend)).isPresent();
+    return sql.exists(CLAIMED, location, backend, sibling(backend));
   }
 
   /**
@@ -122,7 +122,7 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
    * #sibling sibling} backend.
    */
   public boolean used(int backend, String location) {
-    return sql.first(NEEDED, row -> true, location, backend, sibling(backend)).isPresent();
+    return sql.exists(NEEDED, location, backend, sibling(backend));
   }
 
   /**

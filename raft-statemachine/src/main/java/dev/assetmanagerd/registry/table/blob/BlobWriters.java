@@ -58,11 +58,8 @@ public record BlobWriters(Sql sql, int formatLevel, long clockMillis) {
 
   /** The blobs that a VM has written, and that the store may still have. */
   public List<String> writtenBy(String vm, String uid) {
-    return sql.list(
-        "SELECT location FROM blob_writers WHERE vm = ? AND uid = ? ORDER BY location",
-        row -> row.text(1),
-        vm,
-        uid);
+    return sql.texts(
+        "SELECT location FROM blob_writers WHERE vm = ? AND uid = ? ORDER BY location", vm, uid);
   }
 
   /** Finds a location at which a VM has these bytes, or is uploading them. */
@@ -97,12 +94,10 @@ public record BlobWriters(Sql sql, int formatLevel, long clockMillis) {
   }
 
   public boolean wasReservedWithin(long millis, String location) {
-    return sql.first(
-            "SELECT 1 FROM blob_writers WHERE location = ? AND reserved_at >= ?",
-            row -> true,
-            location,
-            clockMillis - millis)
-        .isPresent();
+    return sql.exists(
+        "SELECT 1 FROM blob_writers WHERE location = ? AND reserved_at >= ?",
+        location,
+        clockMillis - millis);
   }
 
   /** Gives a blob to the VM that its upload has created. */

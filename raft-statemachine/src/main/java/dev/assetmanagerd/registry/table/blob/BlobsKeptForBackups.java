@@ -93,7 +93,7 @@ public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
 
   boolean isKeptForBackup(int backend, String location) {
     return FormatFeature.BACKUPS.isIn(formatLevel)
-        && sql.first(KEPT, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
+        && sql.exists(KEPT, location, backend, BlobRows.sibling(backend));
   }
 
   /** Takes an erased blob away from the backups. */
@@ -104,8 +104,7 @@ public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
 
   /** Whether a completed or running backup exists. */
   public boolean anyBackup() {
-    return FormatFeature.BACKUPS.isIn(formatLevel)
-        && sql.first(LAST_BACKUP, row -> true).isPresent();
+    return FormatFeature.BACKUPS.isIn(formatLevel) && sql.exists(LAST_BACKUP);
   }
 
   /** Whether the blob is on a web server, or a live asset has it. */
@@ -170,8 +169,7 @@ public record BlobsKeptForBackups(Sql sql, int formatLevel, long clockMillis) {
    * backup as pending, but that one belongs to the earlier lineage and is ignored.
    */
   private boolean isBackupRunning() {
-    List<String> lineages =
-        sql.list("SELECT lineage FROM backups WHERE state = {BACKUP_PENDING}", row -> row.text(1));
+    List<String> lineages = sql.texts("SELECT lineage FROM backups WHERE state = {BACKUP_PENDING}");
     if (lineages.isEmpty() || !FormatFeature.RECONCILIATION.isIn(formatLevel)) {
       return !lineages.isEmpty();
     }

@@ -156,9 +156,7 @@ public final class DeletedAssetRows {
   }
 
   public boolean isInDeletedSet(String assetId) {
-    return sql.first(
-            "SELECT 1 FROM deleted_members WHERE asset_id = ? LIMIT 1", row -> true, assetId)
-        .isPresent();
+    return sql.exists("SELECT 1 FROM deleted_members WHERE asset_id = ? LIMIT 1", assetId);
   }
 
   /** Assets that can be undeleted, with numbers below the given one, the latest first. */
@@ -209,8 +207,7 @@ public final class DeletedAssetRows {
    * backend.
    */
   public boolean holds(int backend, String location) {
-    return exist
-        && sql.first(HOLDS, row -> true, location, backend, BlobRows.sibling(backend)).isPresent();
+    return exist && sql.exists(HOLDS, location, backend, BlobRows.sibling(backend));
   }
 
   /** Returns the quota with the totals of the deleted assets in its scope filled in. */

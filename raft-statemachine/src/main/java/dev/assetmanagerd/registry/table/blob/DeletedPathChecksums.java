@@ -63,8 +63,7 @@ public record DeletedPathChecksums(Sql sql, int formatLevel) {
 
   List<String> withChecksum(String checksum) {
     return exist()
-        ? sql.list(
-            "SELECT location FROM deleted_paths WHERE checksum = ?", row -> row.text(1), checksum)
+        ? sql.texts("SELECT location FROM deleted_paths WHERE checksum = ?", checksum)
         : List.of();
   }
 

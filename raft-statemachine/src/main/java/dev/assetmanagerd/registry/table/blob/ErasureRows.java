@@ -100,11 +100,8 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** The leftover blobs of one VM of a name. */
   public List<String> former(String vm, String uid) {
-    return sql.list(
-        "SELECT location FROM former_blobs WHERE vm = ? AND uid = ? ORDER BY location",
-        row -> row.text(1),
-        vm,
-        uid);
+    return sql.texts(
+        "SELECT location FROM former_blobs WHERE vm = ? AND uid = ? ORDER BY location", vm, uid);
   }
 
   /**
@@ -125,20 +122,16 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** Whether a VM's deleted save or unfinished upload has this location. */
   public boolean isFormerLocation(String location) {
-    return exist()
-        && sql.first("SELECT 1 FROM former_blobs WHERE location = ? LIMIT 1", row -> true, location)
-            .isPresent();
+    return exist() && sql.exists("SELECT 1 FROM former_blobs WHERE location = ? LIMIT 1", location);
   }
 
   /** Whether the store may still hold a deleted save's blob with this checksum. */
   public boolean isFormer(String checksum) {
     return exist()
         && BlobName.isChecksum(checksum)
-        && sql.first(
-                "SELECT 1 FROM former_blobs WHERE location >= ?1 AND location < ?1 || '/' LIMIT 1",
-                row -> true,
-                new BlobName(checksum, 1).location())
-            .isPresent();
+        && sql.exists(
+            "SELECT 1 FROM former_blobs WHERE location >= ?1 AND location < ?1 || '/' LIMIT 1",
+            new BlobName(checksum, 1).location());
   }
 
   /**
@@ -150,7 +143,7 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
       return List.of();
     }
     return sql
-        .list(
+        .texts(
             """
             WITH expired AS (SELECT id FROM snapshots WHERE vm = ?1 AND +expires_at <= ?2 AND %1$s = ?4)
             SELECT location FROM expired CROSS JOIN assets USING (id)
@@ -160,7 +153,6 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
             LIMIT ?3
             """
                 .formatted(hasUids() ? "uid" : "?4"),
-            row -> row.text(1),
             vm,
             clockMillis,
             MAX_FORMER_IN_RECORD,

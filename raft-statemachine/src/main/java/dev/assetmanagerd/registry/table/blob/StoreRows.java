@@ -119,11 +119,10 @@ public final class StoreRows {
 
   /** The locations of the newest available assets in the store. */
   public List<String> newestLocations(int limit) {
-    return sql.list(
+    return sql.texts(
         "SELECT location FROM assets WHERE status <> {DELETING} AND +status = {AVAILABLE} AND "
             + STORED
             + " ORDER BY created_at DESC, id DESC LIMIT ?",
-        row -> row.text(1),
         limit);
   }
 
@@ -132,7 +131,7 @@ public final class StoreRows {
    * needs.
    */
   public List<String> neededLocations(int limit) {
-    return sql.list(NEEDED + " LIMIT ?", row -> row.text(1), limit);
+    return sql.texts(NEEDED + " LIMIT ?", limit);
   }
 
   /** The location and size of the largest blob that a move must copy. Reads all assets. */
@@ -155,11 +154,10 @@ public final class StoreRows {
 
   /** Locations of needed blobs that are intact in neither the old nor the new store. */
   public List<String> damaged(int limit) {
-    return sql.list(
+    return sql.texts(
         needed(
                 "(location, checksum) IN (SELECT location, checksum FROM store_copies WHERE damaged)")
             + " ORDER BY 1 LIMIT ?",
-        row -> row.text(1),
         limit);
   }
 

@@ -56,19 +56,17 @@ public record UploadRows(Sql sql, long clockMillis) {
 
   /** Returns those ids that do not name an open upload, keeping their order. */
   public List<String> notOpen(Collection<String> ids) {
-    return ids.stream()
-        .filter(id -> sql.first(OPEN, row -> true, id, clockMillis).isEmpty())
-        .toList();
+    return ids.stream().filter(id -> !sql.exists(OPEN, id, clockMillis)).toList();
   }
 
   /** The sorted ids of the open uploads with this checksum, or of all if it is empty. */
   public List<String> openIds(String checksum) {
-    return sql.list(OPEN_IDS, row -> row.text(1), clockMillis, checksum).stream().sorted().toList();
+    return sql.texts(OPEN_IDS, clockMillis, checksum).stream().sorted().toList();
   }
 
   /** Whether any upload is recorded, including expired ones that have not been removed yet. */
   public boolean any() {
-    return sql.first(ANY, row -> true).isPresent();
+    return sql.exists(ANY);
   }
 
   private static Found fromRow(Row row) {

@@ -49,9 +49,8 @@ public final class LeaseHostRows {
 
   /** The ids of the assets on which a host has leases. */
   public List<String> leasedAssets(String host, int limit) {
-    return sql.list(
+    return sql.texts(
         "SELECT DISTINCT asset_id FROM lease_hosts CROSS JOIN leases USING (id) WHERE host = ? LIMIT ?",
-        row -> row.text(1),
         host,
         limit);
   }
@@ -116,8 +115,7 @@ public final class LeaseHostRows {
             + "_hosts WHERE id = ?1 AND "
             + IS_OWN
             + ") USING (id) WHERE id = ?1 AND own IS NULL";
-    return ids.filter(
-            id -> !id.isEmpty() && sql.first(query, row -> true, id, confinedTo).isPresent())
+    return ids.filter(id -> !id.isEmpty() && sql.exists(query, id, confinedTo))
         .findFirst()
         .map(
             id ->

@@ -63,7 +63,7 @@ public final class LeaseQueries {
    * expire without leases.
    */
   public boolean expiryDue() {
-    return sql.first(EXPIRY_DUE, row -> true, clockMillis).isPresent();
+    return sql.exists(EXPIRY_DUE, clockMillis);
   }
 
   /** Counts the expired leases that await removal, including those of expired sessions. */
@@ -76,8 +76,6 @@ public final class LeaseQueries {
    * removed.
    */
   public List<String> leasedChecksums(Collection<String> checksums) {
-    return checksums.stream()
-        .filter(checksum -> sql.first(LEASED_CHECKSUM, row -> true, checksum).isPresent())
-        .toList();
+    return checksums.stream().filter(checksum -> sql.exists(LEASED_CHECKSUM, checksum)).toList();
   }
 }

@@ -45,8 +45,7 @@ public record PendingSaveLeases(Sql sql, int formatLevel, long clockMillis) {
 
   public boolean hasEnded(String id) {
     return FormatFeature.SNAPSHOTS.isIn(formatLevel)
-        && sql.first("SELECT 1 FROM promised_leases WHERE id = ? AND ended", row -> true, id)
-            .isPresent();
+        && sql.exists("SELECT 1 FROM promised_leases WHERE id = ? AND ended", id);
   }
 
   /** Ends a promise. Returns false if it is unknown or has already ended. */

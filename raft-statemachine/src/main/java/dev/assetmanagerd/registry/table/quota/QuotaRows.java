@@ -67,7 +67,7 @@ public final class QuotaRows {
    * @param owner empty for none
    */
   public List<QuotaRow> about(String owner, Map<String, String> labels, int formatLevel) {
-    if (sql.first(ANY, row -> true).isEmpty()) {
+    if (!sql.exists(ANY)) {
       return List.of();
     }
     List<QuotaRow> found = new ArrayList<>();
@@ -102,6 +102,6 @@ public final class QuotaRows {
 
   /** Whether there is a reservation, which may have expired. */
   public boolean anyReserved() {
-    return sql.first(ANY_RESERVED, row -> true).isPresent();
+    return sql.exists(ANY_RESERVED);
   }
 }

@@ -31,9 +31,8 @@ record ReplacedAssets(Sql sql, int formatLevel, long clockMillis) {
     Set<String> ids =
         new LinkedHashSet<>(new SaveRows(sql, formatLevel, clockMillis).replacedBy(save));
     ids.addAll(
-        sql.list(
+        sql.texts(
             "SELECT id FROM snapshots CROSS JOIN assets USING (id) WHERE expires_at = 0 AND lease_count = 0 ORDER BY id LIMIT ?",
-            row -> row.text(1),
             MAX_WAITING));
     List<Asset> going =
         ids.stream()
@@ -57,10 +56,6 @@ record ReplacedAssets(Sql sql, int formatLevel, long clockMillis) {
 
   private boolean isFree(Asset asset) {
     return asset.getReferenceCount() == 0
-        && sql.first(
-                "SELECT 1 FROM channel_assets WHERE asset_id = ? LIMIT 1",
-                row -> true,
-                asset.getId())
-            .isEmpty();
+        && !sql.exists("SELECT 1 FROM channel_assets WHERE asset_id = ? LIMIT 1", asset.getId());
   }
 }

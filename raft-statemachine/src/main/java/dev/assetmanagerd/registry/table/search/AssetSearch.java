@@ -176,6 +176,6 @@ public final class AssetSearch {
             + filter.bind(limit)
             + " OFFSET "
             + filter.bind(offset);
-    return sql.list(limited, row -> row.text(1), filter.parameters());
+    return sql.texts(limited, filter.parameters());
   }
 }

@@ -22,15 +22,11 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
   public boolean has(String vm) {
     return hasVms()
         && !host.isEmpty()
-        && context
-            .sql
-            .first(
-                "SELECT 1 FROM vms WHERE name = ? AND host = ? AND ends_at > ?",
-                row -> true,
-                vm,
-                host,
-                context.clockMillis())
-            .isPresent();
+        && context.sql.exists(
+            "SELECT 1 FROM vms WHERE name = ? AND host = ? AND ends_at > ?",
+            vm,
+            host,
+            context.clockMillis());
   }
 
   /** Whether the id names a save, or a file of a save, that the caller may not access. */
@@ -49,7 +45,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
     String query =
         "SELECT 1 FROM (SELECT ? AS id) AS asked WHERE "
             + condition.apply("asked.id", Visibility.appendingTo(arguments));
-    return context.sql.first(query, row -> true, arguments.toArray()).isPresent();
+    return context.sql.exists(query, arguments.toArray());
   }
 
   @Override

@@ -205,6 +205,6 @@ public record RecoveryRecordRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   private List<String> names(String query, Object... arguments) {
-    return exist() ? sql.list(query, row -> row.text(1), arguments) : List.of();
+    return exist() ? sql.texts(query, arguments) : List.of();
   }
 }

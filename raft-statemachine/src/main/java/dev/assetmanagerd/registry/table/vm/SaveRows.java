@@ -466,8 +466,6 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   private List<String> texts(String query, Object... arguments) {
-    return FormatFeature.SNAPSHOTS.isIn(formatLevel)
-        ? sql.list(query, row -> row.text(1), arguments)
-        : List.of();
+    return FormatFeature.SNAPSHOTS.isIn(formatLevel) ? sql.texts(query, arguments) : List.of();
   }
 }

@@ -207,9 +207,8 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     }
     query.append(" AND ").append(visibility.showsVm(Visibility.appendingTo(arguments)));
     arguments.add(limit);
-    return sql.list(
+    return sql.texts(
         query + (filter.getPending() ? " AND pending > 0" : "") + " ORDER BY name LIMIT ?",
-        row -> row.text(1),
         arguments.toArray());
   }
 
@@ -249,9 +248,8 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
   public boolean isOwnedAt(Path directory) {
     return FormatFeature.VMS.isIn(formatLevel)
         && sql
-            .list(
+            .texts(
                 "SELECT name FROM vms INDEXED BY vms_by_owner WHERE owner <> '' AND instr(record, CAST(? AS BLOB))",
-                row -> row.text(1),
                 String.valueOf(directory.getFileName()))
             .stream()
             .anyMatch(
@@ -292,9 +290,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
       return List.of();
     }
     List<PendingVm> all = new ArrayList<>();
-    for (String name :
-        sql.list(
-            "SELECT name FROM vms INDEXED BY vms_pending WHERE pending > 0", row -> row.text(1))) {
+    for (String name : sql.texts("SELECT name FROM vms INDEXED BY vms_pending WHERE pending > 0")) {
       Map<String, Long> oldest = new TreeMap<>();
       pending(get(name)).stream()
           .filter(save -> !save.getLost())
@@ -406,9 +402,8 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** The hosts that own a VM, or were the last to own one. */
   public List<String> hosts() {
-    return sql.list(
+    return sql.texts(
         "SELECT DISTINCT iif(owner = '', host, owner) FROM vms WHERE host <> '' AND ends_at > ?",
-        row -> row.text(1),
         clockMillis);
   }
 

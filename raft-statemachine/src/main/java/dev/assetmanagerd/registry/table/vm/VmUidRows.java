@@ -80,7 +80,7 @@ public record VmUidRows(Sql sql, int formatLevel, long clockMillis) {
 
   /** A sorted page of the uids of a name that are not erased, or of which something is left. */
   public List<String> toErase(String name, String after, int limit) {
-    return sql.list(
+    return sql.texts(
         """
         SELECT uid FROM blob_writers WHERE vm = ?1 AND uid > ?2
         UNION SELECT uid FROM snapshots WHERE vm = ?1 AND uid > ?2
@@ -88,7 +88,6 @@ public record VmUidRows(Sql sql, int formatLevel, long clockMillis) {
         UNION SELECT uid FROM vm_uids INDEXED BY vm_uids_unerased WHERE name = ?1 AND erasure = 0 AND uid > ?2
         ORDER BY 1 LIMIT ?3
         """,
-        row -> row.text(1),
         name,
         after,
         limit);
@@ -152,12 +151,8 @@ public record VmUidRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   private void prune(Known vm) {
-    if (sql.first(
-            "SELECT 1 FROM (" + WITH_DATA + ") WHERE uid = ?2 LIMIT 1",
-            row -> true,
-            vm.name(),
-            vm.uid())
-        .isPresent()) {
+    if (sql.exists(
+        "SELECT 1 FROM (" + WITH_DATA + ") WHERE uid = ?2 LIMIT 1", vm.name(), vm.uid())) {
       sql.updateOne("UPDATE vm_uids SET since = ? WHERE uid = ?", clockMillis, vm.uid());
       return;
     }
