@@ -23,4 +23,25 @@ class SqlTest {
       }
     }
   }
+
+  /** The schema's checks and partial indexes have these numbers in their text. */
+  @Test
+  void namesStandForTheStoredNumbers() {
+    assertThat(SqlConstants.expand("{AVAILABLE}{DELETING}{ERROR} {SET}{SET_FILE}{SNAPSHOT_FILE}"))
+        .isEqualTo("234 567");
+    assertThat(SqlConstants.expand("{BUILD_WANTED}{BUILD_COMPLETED}{BUILD_FAILED}"))
+        .isEqualTo("145");
+    assertThat(SqlConstants.expand("{BACKUP_PENDING}{BACKUP_COMPLETE}{BACKUP_FORGETTING}"))
+        .isEqualTo("123");
+  }
+
+  @Test
+  void unknownNameIsAnError() {
+    try (Sql sql = Sql.open(directory.resolve("any.db"), true)) {
+      assertThat(sql.exists("SELECT 1 WHERE 2 = {AVAILABLE}")).isTrue();
+      assertThatExceptionOfType(RegistryException.class)
+          .isThrownBy(() -> sql.exists("SELECT 1 WHERE 2 = {AVAILIBLE}"))
+          .withMessageContaining("{AVAILIBLE}");
+    }
+  }
 }
