@@ -47,10 +47,12 @@ public final class ExpiredRowPruner {
       "DELETE FROM uploads WHERE id IN (SELECT id"
           + OLD_UPLOADS
           + " ORDER BY expires_at, id LIMIT ?)";
+
+  /** Without the extra SELECT, SQLite 3.55 scans the whole table for the chosen keys. */
   private static final String RESERVATIONS =
-      "DELETE FROM quota_reservations WHERE (kind, name, value, id) IN (SELECT kind, name, value, id"
+      "DELETE FROM quota_reservations WHERE (kind, name, value, id) IN (SELECT * FROM (SELECT kind, name, value, id"
           + OLD_RESERVATIONS
-          + " ORDER BY expires_at, id LIMIT ?)";
+          + " ORDER BY expires_at, id LIMIT ?))";
 
   private record Due(boolean replies, boolean releases, boolean uploads, boolean reservations) {}
 

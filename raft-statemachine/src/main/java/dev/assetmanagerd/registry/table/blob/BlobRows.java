@@ -49,13 +49,16 @@ public record BlobRows(Sql sql, int formatLevel, long clockMillis) {
   private static final String GONE =
       "UPDATE blob_tombstones SET state = {GONE}, forget_at = ?"
           + " WHERE location = ? AND backend = ? AND state = {CONDEMNED}";
+
+  /** Without the extra SELECT, SQLite 3.55 scans the whole table for the chosen keys. */
   private static final String FORGET =
       """
-      DELETE FROM blob_tombstones WHERE (location, backend) IN (
+      DELETE FROM blob_tombstones WHERE (location, backend) IN (SELECT * FROM (
         SELECT location, backend FROM blob_tombstones
           WHERE forget_at IS NOT NULL AND forget_at <= ?
-          ORDER BY forget_at, location, backend LIMIT ?)
+          ORDER BY forget_at, location, backend LIMIT ?))
       """;
+
   private static final String RESERVATION =
       "SELECT backend, location, checksum, size_bytes, expires_at FROM blob_reservations"
           + " WHERE id = ?";

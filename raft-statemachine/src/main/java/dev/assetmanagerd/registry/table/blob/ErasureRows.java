@@ -111,8 +111,9 @@ public record ErasureRows(Sql sql, int formatLevel, long clockMillis) {
   void gone(String location) {
     if (FormatFeature.BOUNDED_WORK.isIn(formatLevel)
         && BlobName.parse(location).filter(BlobName::isUnique).isPresent()) {
+      // Without the extra SELECT, SQLite 3.55 scans the whole table for the chosen keys.
       sql.update(
-          "DELETE FROM former_blobs WHERE (location, vm, uid) IN (SELECT location, vm, uid FROM former_blobs WHERE location = ? ORDER BY vm, uid LIMIT ?)",
+          "DELETE FROM former_blobs WHERE (location, vm, uid) IN (SELECT * FROM (SELECT location, vm, uid FROM former_blobs WHERE location = ? ORDER BY vm, uid LIMIT ?))",
           location,
           MAX_FORMER_FORGOTTEN);
     } else if (exist()) {
