@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Compares each way of searching with a plain filter and sort. */
+/** Compares the results of each search strategy with those of a plain filter and sort. */
 class AssetSearchTest {
   private static final int ASSETS = 2400;
   private static final Map<Sort, Comparator<Asset>> ORDERS =

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The set "s" has the file "f", which was uploaded for it, and the asset "kernel". */
+/** In these tests, the set "s" has the asset "kernel" and its own file "f". */
 class SetRulesTest {
   @AutoClose private TestRegistry registry;
 

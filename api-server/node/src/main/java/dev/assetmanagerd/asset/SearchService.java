@@ -28,7 +28,7 @@ public final class SearchService implements AutoCloseable {
 
   private final RegistryAccess registry;
 
-  /** Searches take turns, so that calls of VMs still find a connection to the registry. */
+  /** Limits concurrent searches, so that they leave registry connections free for VM calls. */
   private final ExecutorService threads = Threads.pool("search-%d", 1);
 
   public SearchService(RegistryAccess registry) {

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 final class UploadPartSweep {
   private static final Logger log = LoggerFactory.getLogger(UploadPartSweep.class);
 
-  /** A part may still be arriving when its upload ends, and waiting costs little. */
+  /** Younger parts are kept, because a part may still be arriving when its upload ends. */
   private static final Duration MIN_AGE = Duration.ofHours(1);
 
   /** How many uploads one sweep checks; far more than can be open. */

@@ -25,7 +25,7 @@ public record NodePrepareGuard(RegistryAccess registry, boolean confines) implem
     return confines ? !caller.roles().contains(Role.OPERATOR) : !caller.handlesVms();
   }
 
-  /** Few prepares find a set in their directory, so few search the VMs. */
+  /** Searches the VMs only if the directory already holds a set, which is rare. */
   @Override
   public boolean holdsVm(Path path, VmFiles directory) throws IOException {
     return directory.find(FilePlacer.MANIFEST).isPresent()

@@ -41,11 +41,6 @@ public record BootstrapMembers(String lineage, SortedMap<String, String> founder
     return new BootstrapMembers("founded-" + digest(names.toString()).substring(0, DIGITS), sorted);
   }
 
-  /** Whether a node with this directory is one of the initial members. */
-  public boolean includes(String nodeId, String incarnation) {
-    return incarnation.equals(founders.get(nodeId));
-  }
-
   private static String digest(String text) {
     try {
       return HexFormat.of()

@@ -135,7 +135,7 @@ class BootstrapRuleTest {
       }
       if (bootstrap.isPresent()) {
         begun.put(id, bootstrap.get());
-        assertThat(bootstrap.get().includes(id, directory(id))).as("seed %d", seed).isTrue();
+        assertThat(bootstrap.get().founders()).as("seed %d", seed).containsEntry(id, directory(id));
         Set<String> used =
             directoriesByNodeAndLineage.computeIfAbsent(
                 id + "/" + bootstrap.get().lineage(), any -> new HashSet<>());
