@@ -17,6 +17,7 @@ import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.audit.AuditRetention;
+import dev.assetmanagerd.config.AuditOptions;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.importer.v1.ImportAssetsRequest;
 import dev.assetmanagerd.importer.v1.ImportServiceGrpc;
@@ -90,10 +91,13 @@ class FourHundredDaysTest {
 
   /** The fixture does not run this job of a node. */
   private void keepAuditTrailByDefault() {
-    var defaults = ServiceFixture.config(Map.of()).audit();
+    var defaults = ServiceFixture.config(Map.of());
     try (TestContext context = new TestContext(service.registry)) {
       AuditRetention.start(
-          context.node, new AuditPolicy(defaults.retentionMillis(), defaults.maxEvents()));
+          context.node,
+          new AuditPolicy(
+              defaults.get(AuditOptions.AUDIT_RETENTION).toMillis(),
+              defaults.get(AuditOptions.AUDIT_MAX_EVENTS)));
       context.leader.onLeaderReady(1);
       JobSteps.runAll(context.leader);
     }

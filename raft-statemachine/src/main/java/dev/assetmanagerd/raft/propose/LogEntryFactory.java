@@ -43,6 +43,8 @@ public final class LogEntryFactory {
   }
 
   /**
+   * Makes a log entry of these commands, with their ids and the time.
+   *
    * @param currentTerm the term in which this node leads
    */
   public LogEntry stamp(List<Command> commands, long currentTerm) {

@@ -23,6 +23,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -301,7 +302,7 @@ public class OnRaftTest {
                   raft, Duration.ofSeconds(30), executor, new Scheduler(), FailPoints.off()),
               new AssetFeature.Inputs(
                   ServiceFixture.config(directory, Map.of()),
-                  ServiceFixture.config(Map.of()).storage().assets(),
+                  StorageOptions.assets(ServiceFixture.config(Map.of())),
                   raft,
                   blobs,
                   new StoreIdentity(
