@@ -15,6 +15,7 @@ import dev.assetmanagerd.api.v1.GetAssetResponse;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.connect.RpcHttpService;
+import dev.assetmanagerd.connect.RpcServer;
 import io.grpc.stub.StreamObserver;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -38,13 +39,15 @@ public final class RpcFrontFuzzer {
   private static final long ANSWER_SECONDS_MAX = 10;
 
   private static final RpcHttpService FRONT =
-      RpcHttpService.builder()
+      RpcServer.builder()
           .addService(new Service().bindService())
           .maxMessageBytes(MESSAGE_BYTES_MAX)
           .maxTotalBytes(4L * MESSAGE_BYTES_MAX)
           .streamIdleTimeout(Duration.ofSeconds(ANSWER_SECONDS_MAX / 2))
-          .build();
-  private static final List<String> PATHS = List.copyOf(FRONT.paths());
+          .build()
+          .httpService();
+  private static final List<String> PATHS =
+      FRONT.paths().stream().filter(path -> !path.startsWith("/grpc.")).toList();
   private static final List<String> CONTENT_TYPES =
       List.of(
           "application/json",

@@ -4,8 +4,8 @@ import io.grpc.Metadata;
 
 /**
  * Lets a unary method send its headers before it knows its outcome, for clients that wait longer
- * for a response than for its headers. The method must be {@linkplain
- * RpcHttpServiceBuilder#earlyHeaders declared}.
+ * for a response than for its headers. The method must be {@linkplain RpcServerBuilder#earlyHeaders
+ * declared}.
  *
  * <p>In Connect, the HTTP status is the outcome, so early headers say 200. If the call fails after
  * all, the error is sent as the body and the response is broken off: no client takes that for a

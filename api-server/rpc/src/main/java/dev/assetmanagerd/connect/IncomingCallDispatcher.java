@@ -35,13 +35,8 @@ final class IncomingCallDispatcher {
    * @param maxMessageBytes largest message of a unary request, compressed or not
    * @param maxStreamedMessageBytes largest message of a streamed request
    * @param readTimeout how long the server waits for a slow client
-   * @param maxTimeout longest duration of a call; null: the caller decides
    */
-  record Limits(
-      int maxMessageBytes,
-      int maxStreamedMessageBytes,
-      ReadTimeoutBudget readTimeout,
-      @Nullable Duration maxTimeout) {
+  record Limits(int maxMessageBytes, int maxStreamedMessageBytes, ReadTimeoutBudget readTimeout) {
     int messageBytes(RpcMethod method) {
       if (method.isOfGrpc()) {
         return MAX_BUILTIN_REQUEST_BYTES;
@@ -200,12 +195,7 @@ final class IncomingCallDispatcher {
     return method.isOfNodes() ? ofNodes : ofClients;
   }
 
-  private Context.CancellableContext context(@Nullable Duration asked, EventLoop loop) {
-    Duration most = limits.maxTimeout();
-    Duration timeout = asked;
-    if (most != null && (asked == null || asked.compareTo(most) > 0)) {
-      timeout = most;
-    }
+  private static Context.CancellableContext context(@Nullable Duration timeout, EventLoop loop) {
     return timeout == null
         ? Context.ROOT.withCancellation()
         : Context.ROOT.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS, loop);

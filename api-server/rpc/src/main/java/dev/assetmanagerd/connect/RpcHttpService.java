@@ -66,11 +66,6 @@ public final class RpcHttpService implements HttpService {
     this.errors = errors;
   }
 
-  /** Returns a builder. */
-  public static RpcHttpServiceBuilder builder() {
-    return new RpcHttpServiceBuilder();
-  }
-
   UnsentResponses unsent() {
     return unsent;
   }

@@ -169,23 +169,6 @@ class GrpcClientTest {
   }
 
   @Test
-  void serverCanLimitTheDurationOfCalls() {
-    try (ProbeServer bounded =
-        ProbeServer.start(options -> options.maxTimeout(Duration.ofMillis(200)))) {
-      ManagedChannel other = bounded.channel();
-      try {
-        assertThatThrownBy(
-                () ->
-                    ProbeServiceGrpc.newBlockingStub(other)
-                        .echo(Probe.newBuilder().setOrder(ProbeService.HANG).build()))
-            .hasMessageContaining("DEADLINE_EXCEEDED");
-      } finally {
-        other.shutdownNow();
-      }
-    }
-  }
-
-  @Test
   void unknownMethodIsUnimplemented() {
     MethodDescriptor<Probe, Probe> unknown =
         ProbeServiceGrpc.getEchoMethod().toBuilder()

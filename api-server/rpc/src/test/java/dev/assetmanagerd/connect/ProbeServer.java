@@ -35,7 +35,7 @@ final class ProbeServer implements AutoCloseable {
   final RpcServer rpc;
   private final Server server;
 
-  private ProbeServer(UnaryOperator<RpcServer.Builder> options) {
+  private ProbeServer(UnaryOperator<RpcServerBuilder> options) {
     rpc =
         options
             .apply(
@@ -55,7 +55,7 @@ final class ProbeServer implements AutoCloseable {
     return start(options -> options);
   }
 
-  static ProbeServer start(UnaryOperator<RpcServer.Builder> options) {
+  static ProbeServer start(UnaryOperator<RpcServerBuilder> options) {
     return new ProbeServer(options);
   }
 

@@ -25,6 +25,7 @@ import dev.assetmanagerd.config.ServerOptions;
 import dev.assetmanagerd.config.StorageOptions;
 import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.connect.RpcServerBuilder;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.http.AssetRoutes;
 import dev.assetmanagerd.node.v1.NodeStatus;
@@ -331,7 +332,7 @@ public final class AgentServer implements DaemonCommand.Running {
                 new Random()::nextDouble),
             limits,
             new CallInterceptor());
-    RpcServer.Builder rpc =
+    RpcServerBuilder rpc =
         HttpServers.api(config, refusals)
             .threads(
                 (method, request) -> {

@@ -36,6 +36,7 @@ import dev.assetmanagerd.config.LimitOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.TelemetryOptions;
 import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.connect.RpcServerBuilder;
 import dev.assetmanagerd.server.health.HealthPages;
 import dev.assetmanagerd.setup.ResourceCloser;
 import dev.assetmanagerd.setup.StartException;
@@ -262,7 +263,7 @@ public final class HttpServers {
   }
 
   /** The RPC front of a node or an agent, with its limits. */
-  public static RpcServer.Builder api(NodeConfig config, LimitRejectionCounters refusals) {
+  public static RpcServerBuilder api(NodeConfig config, LimitRejectionCounters refusals) {
     return RpcServer.builder()
         .minBytesPerSecond(config.get(LimitOptions.MIN_REQUEST_RATE))
         .onRefusal(

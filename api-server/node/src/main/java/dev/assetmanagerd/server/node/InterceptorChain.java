@@ -7,7 +7,7 @@ import dev.assetmanagerd.cluster.peer.LeaderForwarding;
 import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.LogOptions;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.connect.RpcServer;
+import dev.assetmanagerd.connect.RpcServerBuilder;
 import dev.assetmanagerd.fleet.AgentClusterIdCheck;
 import dev.assetmanagerd.guard.VmAccessGuard;
 import dev.assetmanagerd.raft.leader.LogIndexOffset;
@@ -83,7 +83,7 @@ final class InterceptorChain {
   }
 
   /** Puts the access control and the limits before health and reflection. */
-  RpcServer.Builder toOwn(RpcServer.Builder server) {
+  RpcServerBuilder toOwn(RpcServerBuilder server) {
     return server.interceptOwn(clientCalls).interceptOwn(access); // the last one comes first
   }
 }

@@ -1,22 +1,33 @@
 package dev.assetmanagerd.connect;
 
+import static com.google.common.base.Preconditions.checkArgument;
+
 import com.google.protobuf.Descriptors;
 import com.google.protobuf.TypeRegistry;
 import com.google.rpc.ErrorInfo;
+import com.linecorp.armeria.common.HttpMethod;
+import com.linecorp.armeria.server.cors.CorsService;
+import com.linecorp.armeria.server.cors.CorsServiceBuilder;
+import io.grpc.ServerInterceptor;
+import io.grpc.ServerInterceptors;
 import io.grpc.ServerServiceDefinition;
+import io.grpc.protobuf.services.HealthStatusManager;
 import io.netty.util.internal.PlatformDependent;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
-/** Builds an {@link RpcHttpService}. Not thread-safe. */
-public final class RpcHttpServiceBuilder {
+/** Builds an {@link RpcServer}. Not thread-safe. */
+public final class RpcServerBuilder {
+  private static final Duration CORS_MAX_AGE = Duration.ofHours(2);
   private static final int DEFAULT_MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
   private static final Duration DEFAULT_STREAM_IDLE_TIMEOUT = Duration.ofMinutes(2);
 
@@ -27,7 +38,10 @@ public final class RpcHttpServiceBuilder {
   private static final long MAX_UNSENT_BYTES =
       Math.min(Runtime.getRuntime().maxMemory() / 8, PlatformDependent.maxDirectMemory() / 4);
 
-  private final Map<String, RpcMethod> methods = new LinkedHashMap<>();
+  private final List<ServerServiceDefinition> services = new ArrayList<>();
+  private final List<ServerInterceptor> own = new ArrayList<>();
+  private final List<String> origins = new ArrayList<>();
+  private final List<String> exposedHeaders = new ArrayList<>();
   private final TypeRegistry.Builder types =
       TypeRegistry.newBuilder().add(ErrorInfo.getDescriptor());
   private final Set<String> keepUnknown = new HashSet<>();
@@ -38,45 +52,29 @@ public final class RpcHttpServiceBuilder {
   private Duration streamIdleTimeout = DEFAULT_STREAM_IDLE_TIMEOUT;
   private int minBytesPerSecond;
   private Consumer<TransportLimit> refusals = limit -> {};
-  private @Nullable Duration maxTimeout;
+
   private HandlerThreads threads = (path, request) -> request.blockingTaskExecutor();
 
-  RpcHttpServiceBuilder() {}
+  RpcServerBuilder() {}
 
-  /**
-   * Adds all methods of a service, including its interceptors.
-   *
-   * @throws IllegalArgumentException if a method does not use protobuf or was added before
-   */
-  public RpcHttpServiceBuilder addService(ServerServiceDefinition service) {
-    String name = service.getServiceDescriptor().getName();
-    service
-        .getMethods()
-        .forEach(
-            definition -> {
-              RpcMethod method = RpcMethod.of(definition, keepUnknown.contains(name));
-              if (methods.putIfAbsent(method.path(), method) != null) {
-                throw new IllegalArgumentException("method added twice: " + method.path());
-              }
-              types.add(method.schema().getInputType());
-              types.add(method.schema().getOutputType());
-            });
+  /** Adds all methods of a service, including its interceptors. */
+  public RpcServerBuilder addService(ServerServiceDefinition service) {
+    services.add(service);
     return this;
   }
 
-  /** Adds several services; see {@link #addService}. */
-  public RpcHttpServiceBuilder addServices(Iterable<ServerServiceDefinition> services) {
+  public RpcServerBuilder addServices(Iterable<ServerServiceDefinition> services) {
     services.forEach(this::addService);
     return this;
   }
 
   /**
    * Keeps unknown fields in the binary requests of a service, for handlers that need them. All
-   * other services get requests without them. Call this before you add the service.
+   * other services get requests without them.
    *
    * @param service full name of the service
    */
-  public RpcHttpServiceBuilder keepUnknownFields(String service) {
+  public RpcServerBuilder keepUnknownFields(String service) {
     keepUnknown.add(service);
     return this;
   }
@@ -86,7 +84,7 @@ public final class RpcHttpServiceBuilder {
    *
    * @param method their name, without that of the service
    */
-  public RpcHttpServiceBuilder earlyHeaders(String method) {
+  public RpcServerBuilder earlyHeaders(String method) {
     earlyHeaders.add(method);
     return this;
   }
@@ -95,21 +93,19 @@ public final class RpcHttpServiceBuilder {
    * Sets the largest size of a message, both before and after decompression. The default is 4 MiB.
    * Larger messages are refused with {@code resource_exhausted}.
    */
-  public RpcHttpServiceBuilder maxMessageBytes(int maxMessageBytes) {
-    if (maxMessageBytes <= 0) {
-      throw new IllegalArgumentException("maxMessageBytes must be positive: " + maxMessageBytes);
-    }
+  public RpcServerBuilder maxMessageBytes(int maxMessageBytes) {
+    checkArgument(maxMessageBytes > 0, "maxMessageBytes must be positive: %s", maxMessageBytes);
     this.maxMessageBytes = maxMessageBytes;
     this.maxStreamedMessageBytes = maxMessageBytes;
     return this;
   }
 
   /** Sets another limit for the messages of streams. Call this after {@link #maxMessageBytes}. */
-  public RpcHttpServiceBuilder maxStreamedMessageBytes(int maxStreamedMessageBytes) {
-    if (maxStreamedMessageBytes <= 0) {
-      throw new IllegalArgumentException(
-          "maxStreamedMessageBytes must be positive: " + maxStreamedMessageBytes);
-    }
+  public RpcServerBuilder maxStreamedMessageBytes(int maxStreamedMessageBytes) {
+    checkArgument(
+        maxStreamedMessageBytes > 0,
+        "maxStreamedMessageBytes must be positive: %s",
+        maxStreamedMessageBytes);
     this.maxStreamedMessageBytes = maxStreamedMessageBytes;
     return this;
   }
@@ -118,16 +114,14 @@ public final class RpcHttpServiceBuilder {
    * Sets the memory for the messages of all callers that wait for their handlers. The default is a
    * quarter of the heap. Further messages are refused with {@code resource_exhausted}.
    */
-  public RpcHttpServiceBuilder maxTotalBytes(long maxTotalBytes) {
-    if (maxTotalBytes <= 0) {
-      throw new IllegalArgumentException("maxTotalBytes must be positive: " + maxTotalBytes);
-    }
+  public RpcServerBuilder maxTotalBytes(long maxTotalBytes) {
+    checkArgument(maxTotalBytes > 0, "maxTotalBytes must be positive: %s", maxTotalBytes);
     this.maxTotalBytes = maxTotalBytes;
     return this;
   }
 
   /** Adds types of messages that error details and {@code Any} fields may hold in JSON. */
-  public RpcHttpServiceBuilder jsonTypes(Descriptors.Descriptor... types) {
+  public RpcServerBuilder jsonTypes(Descriptors.Descriptor... types) {
     Arrays.asList(types).forEach(this.types::add);
     return this;
   }
@@ -137,10 +131,9 @@ public final class RpcHttpServiceBuilder {
    * that, the call ends with {@code deadline_exceeded}. The default is two minutes; zero means no
    * limit. Does not apply to calls in which both sides stream.
    */
-  public RpcHttpServiceBuilder streamIdleTimeout(Duration streamIdleTimeout) {
-    if (streamIdleTimeout.isNegative()) {
-      throw new IllegalArgumentException("streamIdleTimeout is negative: " + streamIdleTimeout);
-    }
+  public RpcServerBuilder streamIdleTimeout(Duration streamIdleTimeout) {
+    checkArgument(
+        !streamIdleTimeout.isNegative(), "streamIdleTimeout is negative: %s", streamIdleTimeout);
     this.streamIdleTimeout = streamIdleTimeout;
     return this;
   }
@@ -150,40 +143,91 @@ public final class RpcHttpServiceBuilder {
    * silent one, but later. The default is no limit. Only the time in which the server waits for the
    * client counts, so clients that the server itself holds back are safe.
    */
-  public RpcHttpServiceBuilder minBytesPerSecond(int minBytesPerSecond) {
-    if (minBytesPerSecond < 0) {
-      throw new IllegalArgumentException("minBytesPerSecond is negative: " + minBytesPerSecond);
-    }
+  public RpcServerBuilder minBytesPerSecond(int minBytesPerSecond) {
+    checkArgument(minBytesPerSecond >= 0, "minBytesPerSecond is negative: %s", minBytesPerSecond);
     this.minBytesPerSecond = minBytesPerSecond;
     return this;
   }
 
   /** Sets a listener for requests that a limit has refused or cut off. It must not block. */
-  public RpcHttpServiceBuilder onRefusal(Consumer<TransportLimit> refusals) {
+  public RpcServerBuilder onRefusal(Consumer<TransportLimit> refusals) {
     this.refusals = refusals;
     return this;
   }
 
-  /**
-   * Sets the longest duration of a call. It also applies to callers that ask for more or set no
-   * deadline. The default is no limit.
-   */
-  public RpcHttpServiceBuilder maxTimeout(Duration maxTimeout) {
-    if (maxTimeout.isNegative() || maxTimeout.isZero()) {
-      throw new IllegalArgumentException("maxTimeout must be positive: " + maxTimeout);
-    }
-    this.maxTimeout = maxTimeout;
-    return this;
-  }
-
   /** Sets where handlers run. The default is the server's blocking executor. */
-  public RpcHttpServiceBuilder threads(HandlerThreads threads) {
+  public RpcServerBuilder threads(HandlerThreads threads) {
     this.threads = threads;
     return this;
   }
 
-  /** Builds the service. */
-  public RpcHttpService build() {
+  /**
+   * Allows web pages of these origins, such as {@code https://console.example.com}, to call the
+   * server. Browsers block all others.
+   */
+  public RpcServerBuilder corsOrigins(List<String> origins) {
+    this.origins.addAll(origins);
+    return this;
+  }
+
+  /** Adds response headers that web pages may read, besides the protocols' own. */
+  public RpcServerBuilder corsExposedHeaders(String... names) {
+    exposedHeaders.addAll(List.of(names));
+    return this;
+  }
+
+  /**
+   * Adds an interceptor for reflection and health, which {@link #build} adds. The interceptor added
+   * last runs first.
+   */
+  public RpcServerBuilder interceptOwn(ServerInterceptor interceptor) {
+    own.add(interceptor);
+    return this;
+  }
+
+  /**
+   * Builds the server, and adds reflection and health to its services.
+   *
+   * @throws IllegalArgumentException if a method does not use protobuf or was added twice
+   */
+  public RpcServer build() {
+    HealthStatusManager health = new HealthStatusManager();
+    List<ServerServiceDefinition> all = new ArrayList<>(services);
+    all.add(ServerInterceptors.intercept(health.getHealthService(), own));
+    GrpcReflection.of(all).forEach(service -> all.add(ServerInterceptors.intercept(service, own)));
+    return new RpcServer(httpService(all), health, cors());
+  }
+
+  private Optional<CorsServiceBuilder> cors() {
+    if (origins.isEmpty()) {
+      return Optional.empty();
+    }
+    List<String> exposed =
+        new ArrayList<>(List.of("grpc-status", "grpc-message", "grpc-status-details-bin"));
+    exposedHeaders.forEach(
+        name -> {
+          exposed.add(name);
+          exposed.add("trailer-" + name);
+        });
+    return Optional.of(
+        CorsService.builder(origins)
+            .allowRequestMethods(HttpMethod.GET, HttpMethod.POST)
+            .allowAllRequestHeaders(true)
+            .exposeHeaders(exposed)
+            .maxAge(CORS_MAX_AGE.toSeconds()));
+  }
+
+  private RpcHttpService httpService(List<ServerServiceDefinition> all) {
+    Map<String, RpcMethod> methods = new LinkedHashMap<>();
+    for (ServerServiceDefinition service : all) {
+      boolean keepsUnknown = keepUnknown.contains(service.getServiceDescriptor().getName());
+      for (var definition : service.getMethods()) {
+        RpcMethod method = RpcMethod.of(definition, keepsUnknown);
+        checkArgument(
+            methods.put(method.path(), method) == null, "method added twice: %s", method.path());
+        types.add(method.schema().getInputType()).add(method.schema().getOutputType());
+      }
+    }
     TypeRegistry registry = types.build();
     Consumer<TransportLimit> listener = refusals;
     ErrorJson errors = new ErrorJson(registry);
@@ -199,15 +243,14 @@ public final class RpcHttpServiceBuilder {
                 new ReadTimeoutBudget(
                     streamIdleTimeout,
                     minBytesPerSecond,
-                    () -> listener.accept(TransportLimit.PACE)),
-                maxTimeout),
+                    () -> listener.accept(TransportLimit.PACE))),
             memory(listener),
             memory(listener),
             unsent,
             errors,
             threads);
     return new RpcHttpService(
-        Collections.unmodifiableMap(new LinkedHashMap<>(methods)),
+        Collections.unmodifiableMap(methods),
         Set.copyOf(earlyHeaders),
         starter,
         unsent,
