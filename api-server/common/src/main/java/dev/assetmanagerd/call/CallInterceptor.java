@@ -1,7 +1,7 @@
 package dev.assetmanagerd.call;
 
 import com.google.protobuf.Message;
-import dev.assetmanagerd.connect.EarlyResponseHeaders;
+import dev.assetmanagerd.connect.protocol.EarlyResponseHeaders;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;

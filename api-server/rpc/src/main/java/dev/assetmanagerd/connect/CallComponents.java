@@ -1,5 +1,11 @@
 package dev.assetmanagerd.connect;
 
+import dev.assetmanagerd.connect.codec.Compression;
+import dev.assetmanagerd.connect.codec.MessageCodec;
+import dev.assetmanagerd.connect.codec.MessageDecoder;
+import dev.assetmanagerd.connect.limits.ResponseMemoryBudget;
+import dev.assetmanagerd.connect.protocol.ResponseWriter;
+import dev.assetmanagerd.connect.protocol.RpcMethod;
 import io.grpc.Attributes;
 import io.grpc.Context;
 import java.util.concurrent.Executor;

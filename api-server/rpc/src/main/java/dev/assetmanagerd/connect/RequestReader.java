@@ -2,6 +2,11 @@ package dev.assetmanagerd.connect;
 
 import com.linecorp.armeria.common.HttpData;
 import com.linecorp.armeria.common.HttpObject;
+import dev.assetmanagerd.connect.codec.Envelope;
+import dev.assetmanagerd.connect.limits.ReadTimeoutBudget;
+import dev.assetmanagerd.connect.limits.RequestMemoryBudget;
+import dev.assetmanagerd.connect.protocol.MessageReader;
+import dev.assetmanagerd.connect.protocol.WireFormat;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.channel.EventLoop;

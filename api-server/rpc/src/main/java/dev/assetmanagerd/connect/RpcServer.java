@@ -1,10 +1,14 @@
 package dev.assetmanagerd.connect;
 
+import com.linecorp.armeria.common.HttpRequest;
+import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.server.HttpService;
 import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerBuilder;
 import com.linecorp.armeria.server.ServerListener;
+import com.linecorp.armeria.server.ServiceRequestContext;
 import com.linecorp.armeria.server.cors.CorsServiceBuilder;
+import dev.assetmanagerd.connect.limits.ResponseMemoryBudget;
 import io.grpc.protobuf.services.HealthStatusManager;
 import java.util.Optional;
 import java.util.Set;
@@ -78,6 +82,17 @@ public final class RpcServer {
 
   /** Makes the pages of a server share the calls' memory for unsent responses. */
   public void limitUnsentPages(ServerBuilder server) {
-    server.decorator(httpService.unsent()::servePage);
+    server.decorator(this::servePage);
+  }
+
+  /** Counts the response of a service that is no RPC. */
+  private HttpResponse servePage(HttpService page, ServiceRequestContext ctx, HttpRequest request)
+      throws Exception {
+    if (ctx.config().service().as(RpcHttpService.class) != null
+        || ctx.config().service().as(PlainHttpCalls.Service.class) != null) {
+      return page.serve(ctx, request);
+    }
+    ResponseMemoryBudget.Account account = httpService.unsent().open(ctx, 0);
+    return page.serve(ctx, request).peekData(data -> account.add(data.length()));
   }
 }

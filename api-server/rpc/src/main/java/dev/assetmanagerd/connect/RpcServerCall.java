@@ -1,6 +1,9 @@
 package dev.assetmanagerd.connect;
 
 import com.google.protobuf.Message;
+import dev.assetmanagerd.connect.codec.Compression;
+import dev.assetmanagerd.connect.codec.Envelope;
+import dev.assetmanagerd.connect.protocol.EarlyResponseHeaders;
 import dev.assetmanagerd.model.ErrorInfos;
 import dev.assetmanagerd.model.Warnings;
 import io.grpc.Attributes;

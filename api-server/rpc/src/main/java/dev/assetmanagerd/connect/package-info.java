@@ -2,16 +2,8 @@
  * Serves Connect, gRPC and gRPC-Web from plain grpc-java services on an Armeria server.
  *
  * <p>Start with {@code RpcServer}. {@code RpcHttpService} routes a request, and {@code
- * IncomingCallDispatcher} creates its {@code RpcServerCall} from these package-private parts:
- *
- * <ul>
- *   <li>Protocols: {@code RequestProtocol} chooses a {@code WireFormat}.
- *   <li>Requests: {@code RequestReader}, a {@code MessageReader} and the {@code MessageDecoder}.
- *   <li>Responses: a {@code ResponseWriter}, with {@code ErrorJson} or {@code GrpcTrailers}.
- *   <li>Encodings: a {@code MessageCodec} and a {@code Compression}.
- *   <li>Limits: {@code RequestMemoryBudget}, {@code ResponseMemoryBudget} and {@code
- *       ReadTimeoutBudget}.
- * </ul>
+ * IncomingCallDispatcher} creates its {@code RpcServerCall} from parts in {@code protocol}, {@code
+ * codec} and {@code limits}. None of those imports this package.
  *
  * <p>Network I/O runs on Armeria's event loops. {@code HandlerThreads} chooses where handlers run.
  *

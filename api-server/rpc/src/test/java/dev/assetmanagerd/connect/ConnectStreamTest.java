@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.connect.codec.Envelope;
+import dev.assetmanagerd.connect.limits.TransportLimit;
 import dev.assetmanagerd.connect.testing.v1.Chunk;
 import dev.assetmanagerd.connect.testing.v1.DownloadRequest;
 import dev.assetmanagerd.connect.testing.v1.Receipt;

@@ -10,6 +10,7 @@ import com.linecorp.armeria.client.WebClient;
 import com.linecorp.armeria.common.HttpMethod;
 import com.linecorp.armeria.common.RequestHeaders;
 import com.linecorp.armeria.common.ResponseHeaders;
+import dev.assetmanagerd.connect.codec.Compression;
 import dev.assetmanagerd.connect.testing.v1.Probe;
 import java.io.IOException;
 import java.net.URI;

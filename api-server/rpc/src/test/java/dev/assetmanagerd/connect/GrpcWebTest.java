@@ -2,6 +2,7 @@ package dev.assetmanagerd.connect;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.connect.codec.Envelope;
 import dev.assetmanagerd.connect.testing.v1.Probe;
 import java.io.ByteArrayOutputStream;
 import java.net.http.HttpClient;

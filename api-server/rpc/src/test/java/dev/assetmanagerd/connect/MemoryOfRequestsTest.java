@@ -2,6 +2,7 @@ package dev.assetmanagerd.connect;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.assetmanagerd.connect.codec.Compression;
 import dev.assetmanagerd.connect.testing.v1.Probe;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

@@ -17,7 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** An HTTP/1.1 client that gives tests control over each chunk of the body. */
-final class RawHttp implements AutoCloseable {
+public final class RawHttp implements AutoCloseable {
   private static final int TIMEOUT_MILLIS = 20_000;
 
   private static final Pattern CONTENT_LENGTH = Pattern.compile("content-length: ([0-9]+)");
@@ -127,7 +127,7 @@ final class RawHttp implements AutoCloseable {
     return body.toByteArray();
   }
 
-  static byte[] envelope(int flags, byte[] payload) {
+  public static byte[] envelope(int flags, byte[] payload) {
     return ByteBuffer.allocate(5 + payload.length)
         .put((byte) flags)
         .putInt(payload.length)
