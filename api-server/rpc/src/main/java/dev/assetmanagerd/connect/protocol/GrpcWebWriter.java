@@ -20,7 +20,7 @@ final class GrpcWebWriter extends StreamWriter {
 
   @Override
   void describeEncodings(ResponseHeadersBuilder headers, Compression encoding) {
-    GrpcHeaders.describeEncodings(headers, encoding);
+    GrpcFormat.describeEncodings(headers, encoding);
   }
 
   @Override

@@ -15,7 +15,7 @@ final class GrpcWriter extends StreamWriter {
 
   @Override
   void describeEncodings(ResponseHeadersBuilder headers, Compression encoding) {
-    GrpcHeaders.describeEncodings(headers, encoding);
+    GrpcFormat.describeEncodings(headers, encoding);
   }
 
   @Override

@@ -35,13 +35,13 @@ public record RequestProtocol(WireFormat format, MessageCodec codec, String cont
     WireFormat format;
     String codecName;
     if (type.startsWith(GRPC_WEB_TEXT)) {
-      format = new GrpcWebFormat(true);
+      format = GrpcFormat.WEB_TEXT;
       codecName = grpcCodec(type.substring(GRPC_WEB_TEXT.length()));
     } else if (type.startsWith(GRPC_WEB)) {
-      format = new GrpcWebFormat(false);
+      format = GrpcFormat.WEB;
       codecName = grpcCodec(type.substring(GRPC_WEB.length()));
     } else if (type.startsWith(GRPC)) {
-      format = new GrpcFormat();
+      format = GrpcFormat.GRPC;
       codecName = grpcCodec(type.substring(GRPC.length()));
     } else if (type.startsWith(CONNECT_STREAM)) {
       format = new ConnectStreamFormat();

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * the {@link ResponseWriter} hold the state of a call.
  */
 public sealed interface WireFormat
-    permits ConnectUnaryFormat, ConnectStreamFormat, GrpcFormat, GrpcWebFormat, PlainHttpFormat {
+    permits ConnectUnaryFormat, ConnectStreamFormat, GrpcFormat, PlainHttpFormat {
 
   /** Name of the protocol, for logs and metrics. */
   String protocol();
