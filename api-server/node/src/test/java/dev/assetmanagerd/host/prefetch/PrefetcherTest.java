@@ -9,6 +9,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.cluster.blob.PeerBlobs;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
@@ -65,7 +66,7 @@ class PrefetcherTest {
                 Optional.empty(),
                 files,
                 new ReadyCopyAssetLookup(registry),
-                ServiceFixture.config(Map.of()).prepare(),
+                PrepareOptions.read(ServiceFixture.config(Map.of())),
                 new Scheduler()),
             new PeerBlobs(
                     new NodeConnections(List.of(), ConnectionSecurity.PLAIN), System::nanoTime)
