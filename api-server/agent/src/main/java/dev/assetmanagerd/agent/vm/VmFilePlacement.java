@@ -218,7 +218,6 @@ final class VmFilePlacement {
               .setPrepared(set)
               .setLast(set)
               .build();
-      host.assets().journal().references().transfer(placed.getPrepared(), set);
       host.assets().directories().put(record);
       host.directories().flush(record);
       return record;

@@ -228,7 +228,6 @@ final class PackExpansion implements AutoCloseable {
     Optional<Expanded> patched = Optional.empty();
     try (BlobsInUse held = new BlobsInUse(tables.cache())) {
       Sha256 name = new Sha256(SetFiles.plainName(earlier));
-
       LocalBlob plain = stored.cached(earlier).orElse(null);
       if (plain == null) {
         return Optional.empty();

@@ -118,7 +118,6 @@ public record DurableSetFetcher(BlobCache cache, SetFiles stored, Duration fetch
   }
 
   LocalBlob hold(KnownSet set, String name) throws IOException {
-
     return stored.hold(
         JournalMessages.file(set, name).orElseThrow(),
         checksum -> JournalMessages.member(set, checksum),
@@ -132,7 +131,6 @@ public record DurableSetFetcher(BlobCache cache, SetFiles stored, Duration fetch
     names.add(SetFiles.plainName(file));
     names.remove("");
     for (String cached : names) {
-
       var unused = cache.verify(new Sha256(cached));
     }
     return hold(set, name);

@@ -41,35 +41,22 @@ public record SavedFileLocator(SaveJournal journal, DurableSetFetcher durableSet
    */
   public Optional<DiffParentFile> asParent(KnownSet set, String name, boolean checked)
       throws IOException {
-    PendingSaveFile file = pendingFile(set, name).orElse(null);
-    if (file == null || !file.files().retain()) {
-      return durableSets.asParent(
-          journal.current(set), JournalMessages.file(journal.current(set), name).orElseThrow());
-    }
-    try {
-      return file.asParent(checked);
-    } finally {
-      file.files().release();
-    }
+    return locate(
+        set,
+        name,
+        file -> file.asParent(checked),
+        stored -> durableSets.asParent(stored, JournalMessages.file(stored, name).orElseThrow()));
   }
 
   /** Whether the store has a set's file, or will get it. Reads what only this host has of it. */
   public boolean isRestorable(KnownSet set, String name) throws IOException {
-    PendingSaveFile file = pendingFile(set, name).orElse(null);
-    if (file == null || !file.files().retain()) {
-      return checksum(set, name).isPresent();
-    }
-    try {
-      return file.isRestorable();
-    } finally {
-      file.files().release();
-    }
+    return locate(
+        set, name, PendingSaveFile::isRestorable, stored -> checksum(set, name).isPresent());
   }
 
   /** Returns the plain bytes of a set's file, from wherever they are. */
   public LocalBlob hold(KnownSet set, String name) throws IOException {
-    Optional<LocalBlob> pending = holdPending(set, name);
-    return pending.isPresent() ? pending.get() : durableSets.hold(journal.current(set), name);
+    return locate(set, name, PendingSaveFile::hold, stored -> durableSets.hold(stored, name));
   }
 
   /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
@@ -79,19 +66,24 @@ public record SavedFileLocator(SaveJournal journal, DurableSetFetcher durableSet
     if (loss.isPresent()) {
       throw loss.get();
     }
-    Optional<LocalBlob> pending = holdPending(set, name);
-    return pending.isPresent()
-        ? pending.get()
-        : durableSets.holdVerified(journal.current(set), name);
+    return locate(
+        set, name, PendingSaveFile::hold, stored -> durableSets.holdVerified(stored, name));
   }
 
-  private Optional<LocalBlob> holdPending(KnownSet set, String name) throws IOException {
+  private interface Use<A, R> {
+    R apply(A argument) throws IOException;
+  }
+
+  /** A save can become durable at any time, so its files are retained while they are used. */
+  private <R> R locate(
+      KnownSet set, String name, Use<PendingSaveFile, R> ifPending, Use<KnownSet, R> ifDurable)
+      throws IOException {
     PendingSaveFile file = pendingFile(set, name).orElse(null);
     if (file == null || !file.files().retain()) {
-      return Optional.empty();
+      return ifDurable.apply(journal.current(set));
     }
     try {
-      return Optional.of(file.hold());
+      return ifPending.apply(file);
     } finally {
       file.files().release();
     }
