@@ -57,7 +57,7 @@ record SaveAndReleaseWaiter(
     VmResponse.Builder response =
         request.getReleaseOnly()
             ? settled(afterRelease(name))
-            : id.isEmpty() ? awaitRun(name, token) : awaitSave(name, id);
+            : id.isEmpty() ? awaitRun(name, token) : awaitSave(name, id).setSaveId(id);
     return response.setVm(response.getVm().toBuilder().clearSaves()).build();
   }
 
@@ -68,7 +68,7 @@ record SaveAndReleaseWaiter(
     if (!save.map(one -> confirms(response.getVm(), one)).orElse(lists(response.getVm(), id))) {
       throw unconfirmed(name, id);
     }
-    return response.setSaveId(id);
+    return response;
   }
 
   /** Waits for the last save of the token's run, or else of this host's last claim. */
@@ -80,25 +80,21 @@ record SaveAndReleaseWaiter(
         claim(name).filter(meant).or(() -> claims.lastEnded(name).filter(meant.and(ofThisVm)));
     String token = given.isEmpty() ? claim.map(one -> ofClaim(one.getId())).orElse("") : given;
     Optional<Publication> last =
-        lastSave(name, save -> permits(token, save.getSet().getClaim(), 0))
+        lastSave(name, save -> token.isEmpty() || isOfRun(save, token))
             .filter(save -> !token.isEmpty() || !ownership.isOfEarlierVm(save));
-    // A claim can cover several runs.
-    Optional<Publication> awaited =
-        token.isEmpty() ? last : lastSave(name, save -> isOfRun(save, token));
-    last.ifPresent(this::awaitIfPending);
-    awaited.ifPresent(this::awaitIfPending);
-
-    VmResponse.Builder response = afterRelease(name);
+    claim.flatMap(ownership::pendingSave).ifPresent(this::awaitIfPending); // of any of its runs
+    VmResponse.Builder response =
+        last.isPresent() ? awaitSave(name, last.get().getSet().getId()) : afterRelease(name);
     Vm vm = response.getVm();
     boolean stranger = !given.isEmpty() && claim.isEmpty() && last.isEmpty();
     if (given.isEmpty() || stranger || areOfOneClaim(given, vm.getOwnershipToken())) {
       settled(response); // otherwise a later owner does not concern the caller
     }
-    if (awaited.isPresent() && !confirms(vm, awaited.get())) {
-      throw unconfirmed(name, awaited.get().getSet().getId());
-    }
     // Only the claim, or its orderly end, proves that the journal has lost no later save.
-    CreateSetRequest seen = last.orElse(Publication.getDefaultInstance()).getSet();
+    CreateSetRequest seen =
+        lastSave(name, save -> permits(token, save.getSet().getClaim(), 0))
+            .orElse(Publication.getDefaultInstance())
+            .getSet();
     if (claim.isPresent()
         ? claim.get().getSaveNumber() > seen.getSaveNumber()
             && !lists(vm, claim.get().getLastSave())
