@@ -15,6 +15,8 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Follows the documented remedy of each refusal of a save or prepare to success. {@link
@@ -295,12 +297,103 @@ class RemediesTest extends VmFixture {
     assertThat(exec("sh", "-c", copy, directory)).isZero();
 
     assertThat(call(agent, "Create", "copied", at(agent, "own.old")).body())
-        .contains("is older than the one in the VM's last save");
+        .contains("is older than the original was");
     assertRefused(
         ErrorReason.DIRECTORY_UNUSABLE, call(agent, "Create", "copied", at(agent, "own.other")));
     ok(call(agent, "Create", "copied", at(agent, "own.new")));
     assertThat(call(agent, "Save", "copied", files + ", 'assumeConsistent': true").body())
         .contains("but the VM has run since");
+  }
+
+  /** Expects a refusal of the copy that a command has spoiled, and that the refusal says why. */
+  private static void assertCopyRefused(TestAgent agent, String name, String spoil, String why)
+      throws Exception {
+    String copy = "cd $0 && rm -rf bad && cp -a good bad && cd bad && " + spoil;
+    assertThat(exec("sh", "-c", copy, vm(agent, "").toString())).isZero();
+    HttpResponse<String> answer = call(agent, "Create", name, at(agent, "bad"));
+    assertRefused(ErrorReason.DIRECTORY_UNUSABLE, answer);
+    assertThat(answer.body()).as(spoil).contains(why);
+  }
+
+  private static void moveByCopy(TestAgent agent, String directory) throws Exception {
+    String move = "cd $0 && cp -a $1 good && rm -r $1";
+    assertThat(exec("sh", "-c", move, vm(agent, "").toString(), directory)).isZero();
+  }
+
+  @Test
+  void copyMustHaveAllThatTheAgentSawAtItsStop() throws Exception {
+    TestAgent agent = agent("stopped");
+    createVm(agent, "stopped", "");
+    begin(agent, "stopped", "own");
+    pause(agent, "own", "saved");
+    save(agent, "stopped", PAUSED);
+    pause(agent, "own", "a disk that has grown");
+    Files.writeString(vm(agent, "own/added.img"), "a disk that was never saved");
+    agent.close();
+    moveByCopy(agent, "own");
+    agent.start().start(); // the second stop must keep the list
+
+    for (String file : List.of("disk", "added.img", "saved", "state")) {
+      assertCopyRefused(agent, "stopped", "rm " + file, "is missing");
+      assertCopyRefused(agent, "stopped", "truncate -s -1 " + file, "but the original had");
+      assertCopyRefused(agent, "stopped", "touch -r set.json -d '-1 sec' " + file, "is older");
+    }
+
+    ok(call(agent, "Create", "stopped", at(agent, "good")));
+    save(agent, "stopped", ", 'omit': ['state']" + RELEASE);
+    assertThat(begin(agent, "stopped", "last")).isEqualTo("boot a disk that has grown");
+    assertThat(vm(agent, "last/added.img")).hasContent("a disk that was never saved");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void copyBesideARunningAgentMustHaveTheDisksOfTheLastSaveOrPrepare(boolean saved)
+      throws Exception {
+    String name = "running-" + saved;
+    TestAgent agent = agent(name);
+    createVm(agent, name, "");
+    begin(agent, name, "own");
+    if (saved) {
+      agent.start(); // the save outdates the list of this stop
+      Files.writeString(vm(agent, "own/disk"), "short");
+      save(agent, name, "");
+    }
+    String work = saved ? "grown again" : "a disk that has grown since its prepare";
+    Files.writeString(vm(agent, "own/disk"), work);
+    moveByCopy(agent, "own");
+
+    assertCopyRefused(agent, name, "rm disk", "is missing");
+    assertCopyRefused(agent, name, "truncate -s 4 disk", "but the original had");
+    String interrupted = "rm disk && head -c -1 ../good/disk > disk";
+    assertCopyRefused(agent, name, interrupted, "lacks the extended attribute");
+
+    agent.run("set", "publish", vm(agent, "bad").toString(), "disk", "--id=" + name + ".rest");
+    ok(agent.prepare(name + ".rest"));
+    assertThat(agent.lastVm().resolve("disk")).hasSameBinaryContentAs(vm(agent, "bad/disk"));
+    ok(call(agent, "Create", name, at(agent, "good")));
+    save(agent, name, RELEASE);
+    assertThat(begin(agent, name, "last")).isEqualTo("boot " + work);
+  }
+
+  @Test
+  void saveSucceedsOnceACheckpointIsRemoved() throws Exception {
+    TestAgent agent = agent("kept");
+    createVm(agent, "checkpoints", "");
+    begin(agent, "checkpoints", "one");
+    System.setProperty("assetmanagerd.maxSaves", "3"); // the first head counts too
+    try {
+      save(agent, "checkpoints", ", 'checkpoint': 'first'");
+      save(agent, "checkpoints", ", 'checkpoint': 'second'");
+      Files.writeString(vm(agent, "one/disk"), "work");
+      String third = ", 'checkpoint': 'third'" + RELEASE;
+      assertRefused(ErrorReason.TOO_MANY_CHECKPOINTS, call(agent, "Save", "checkpoints", third));
+
+      node.run("vm", "update", "checkpoints", "--remove-checkpoint=first");
+      save(agent, "checkpoints", third);
+    } finally {
+      System.clearProperty("assetmanagerd.maxSaves");
+    }
+    assertThat(begin(agent, "checkpoints", "two")).isEqualTo("boot work");
   }
 
   @Test
@@ -313,12 +406,12 @@ class RemediesTest extends VmFixture {
     ok(
         prepareVm(
             agent, "dropped", "booted", ", 'monitor': 'firecracker 1.17', 'bootIfUnfit': true"));
-    Files.writeString(vm(agent, "booted/disk"), "work");
+    Files.writeString(vm(agent, "booted/disk"), "later work");
     assertThat(exec("sh", "-c", "cp -a $0 $0.new && rm -r $0", vm(agent, "booted").toString()))
         .isZero();
 
     ok(call(agent, "Create", "dropped", at(agent, "booted.new")));
     save(agent, "dropped", RELEASE);
-    assertThat(begin(agent, "dropped", "last")).isEqualTo("boot work");
+    assertThat(begin(agent, "dropped", "last")).isEqualTo("boot later work");
   }
 }

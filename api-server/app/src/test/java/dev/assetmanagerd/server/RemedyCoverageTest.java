@@ -56,9 +56,6 @@ class RemedyCoverageTest {
           "VM_EXISTS",
           "VM_REPLACED");
 
-  /** It takes 2000 saves to get this refusal, which is too slow for every run. */
-  private static final Set<String> NOT_FOLLOWED = Set.of("TOO_MANY_CHECKPOINTS");
-
   private static List<Path> sources(String pattern) throws IOException {
     try (Stream<Path> files =
         Files.find(
@@ -84,7 +81,6 @@ class RemedyCoverageTest {
             Files.readString(sources("test/.*/RemediesTest").get(0)));
     covered.addAll(FOLLOWED_ELSEWHERE.keySet());
     covered.addAll(OF_OTHER_CALLS);
-    covered.addAll(NOT_FOLLOWED);
 
     assertThat(covered).containsExactlyInAnyOrderElementsOf(reasons);
   }

@@ -130,14 +130,13 @@ final class SnapshotFields {
               .addTo(error)
           : ErrorReason.CLAIM_REJECTED.addTo(error);
     }
+    // Tests lower the limit, because so many saves take minutes.
+    int maxSaves = Integer.getInteger("assetmanagerd.maxSaves", SnapshotRequestChecks.MAX_SAVES);
     if (!command.getSnapshot().getNote().getCheckpoint().isEmpty()
-        && view.snapshots().kept(name).size() >= SnapshotRequestChecks.MAX_SAVES) {
+        && view.snapshots().kept(name).size() >= maxSaves) {
       throw ErrorReason.TOO_MANY_CHECKPOINTS.addTo(
           ApiErrors.invalid(
-              "checkpoint",
-              "the VM keeps "
-                  + SnapshotRequestChecks.MAX_SAVES
-                  + " saves; remove some checkpoints first"));
+              "checkpoint", "the VM keeps " + maxSaves + " saves; remove some checkpoints first"));
     }
     return CheckSnapshotResponse.newBuilder()
         .setConflict(conflict.orElse(""))

@@ -10,10 +10,10 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetResolver;
 import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.host.prepare.VmDirectory;
+import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -285,11 +285,12 @@ public final class VmDirectoryRecords {
             .filter(known -> known.getInstance().equals(claimed.getInstance()))
             .orElse(claimed);
     VmDirectoryInventory inventory = VmDirectoryInventory.read(copy, owner, List.of());
-    inventory.recordedDisks().forEach(disk -> requireNotOutdated(inventory, disk));
+    CopyCheck.require(inventory, !copy.file(Manifests.FILE_NAME).origin().isEmpty());
     DirectoryRecord.Builder record =
         owner.toBuilder()
             .mergeFrom(begin(copy, path).build())
             .clearOffered()
+            .clearAtStop()
             .clearBeforeReboot()
             .setDiffDoubt(COPIED)
             .setUnsavedNanos(FileClock.nowNanos());
@@ -311,18 +312,23 @@ public final class VmDirectoryRecords {
     return record.build();
   }
 
-  /** The next save from an old copy would silently undo the saves that were made since. */
-  private static void requireNotOutdated(VmDirectoryInventory copy, String disk) {
-    Placed saved = copy.record().getPublishedMap().get(disk);
-    VmFileInfo file = copy.find(disk).orElse(null);
-    if (saved != null
-        && file != null
-        && FileTimes.compareCopy(file.modifiedNanos(), copy.writtenNanos(saved)) < 0) {
-      throw ErrorReason.DIRECTORY_UNUSABLE.error(
-          quoting(
-              "directory: the disk %s in this copy is older than the one in the VM's last save. Copy the directory again, or run \"vm release NAME\" to continue from that save. To go back to the older disk, touch it, and repeat this call",
-              disk),
-          Map.of("file", disk));
+  /**
+   * Lists the files of these directories, which may be copied while the agent is stopped. An absent
+   * one keeps its earlier listing, because its copy may still await adoption.
+   */
+  public void recordStop(Set<String> instances) {
+    for (DirectoryRecord record : List.copyOf(records.values())) {
+      if (instances.contains(record.getInstance())) {
+        try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+          if (directory.identity().startsWith(record.getIdentity())) {
+            var files = CopyCheck.list(VmDirectoryInventory.read(directory, record, List.of()));
+            var unused =
+                putIf(record.toBuilder().setAtStop(files).build(), Optional.of(record)::equals);
+          }
+        } catch (IOException e) {
+          log.debug("the files of {} are not listed: {}", record.getPath(), e.toString());
+        }
+      }
     }
   }
 
