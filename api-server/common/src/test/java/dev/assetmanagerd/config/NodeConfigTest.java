@@ -545,6 +545,28 @@ class NodeConfigTest {
   }
 
   @Test
+  void joiningNodeKeepsOnlyItsOwnEntryAndItsOtherOptions() throws Exception {
+    NodeConfig founder =
+        read(
+            "TLS_MODE",
+            "disabled",
+            "CLUSTER_ID",
+            "prod",
+            "CLUSTER_PEERS",
+            "n1=h1:8084/h1:8083,n2=h2:8084/h2:8083");
+    List<HostPort> asked = List.of(new HostPort("h2", 8083));
+
+    NodeConfig joining = founder.joining(asked, JoinRole.VOTER);
+
+    assertThat(joining.members()).containsExactly(founder.self());
+    assertThat(joining.joinAddresses()).isEqualTo(asked);
+    assertThat(joining.get(ClusterOptions.CLUSTER_JOIN_AS)).isEqualTo(JoinRole.VOTER);
+    assertThat(joining.clusterId()).isEqualTo("prod");
+    assertThat(joining.raftAddress()).isEqualTo("h1");
+    assertThat(founder.members()).hasSize(2);
+  }
+
+  @Test
   void aliasAndNameMustNotDiffer() throws Exception {
     assertThat(
             read("TLS_MODE", "disabled", "LOCAL_PATH", "/x", "LOCAL_STORAGE_PATH", "/x")
