@@ -4,6 +4,7 @@ import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.raft.data.RestoredDirectory;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,6 +124,31 @@ final class LargeFleet implements AutoCloseable {
     }
     one.discardData();
     start();
+  }
+
+  /** Replaces all nodes with an empty one, so that only the bucket is left. */
+  void loseNodes() throws IOException {
+    cluster.close();
+    cluster.discardData();
+    cluster = TestCluster.prepare(options(1, "empty"));
+    cluster.startWith(LAUNCHER);
+    start();
+  }
+
+  /** Runs {@code vm recover}, and returns how many VMs it reports as recovered. */
+  long recover() throws IOException, InterruptedException {
+    Process command =
+        new ProcessBuilder(
+                LAUNCHER.toString(), "vm", "recover", "--force", "--endpoint", first().apiAddress())
+            .redirectError(directory.resolve("recover.log").toFile())
+            .start();
+    try (BufferedReader output = command.inputReader()) {
+      long recovered = output.lines().filter(line -> line.matches("\\S+\\s+recovered.*")).count();
+      if (command.waitFor() != 0) {
+        throw new IOException("vm recover has failed; see recover.log in " + directory);
+      }
+      return recovered;
+    }
   }
 
   Node first() {

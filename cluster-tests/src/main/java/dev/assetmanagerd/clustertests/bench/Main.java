@@ -18,14 +18,13 @@ public final class Main {
           "fleet",
           "agent",
           "sets",
-          "vms",
+          "costs",
           "footprint",
           "scale",
           "large");
 
-  /** Parts of "cold", "fleet", "agent" and "vms". */
-  private static final List<String> PARTS =
-      List.of("writes", "swarm", "metald", "crowd", "costs", "steady", "level", "recover");
+  /** Parts of "cold", "fleet" and "agent". */
+  private static final List<String> PARTS = List.of("writes", "swarm", "metald");
 
   private Main() {}
 
@@ -84,19 +83,7 @@ public final class Main {
       case "agent" -> new AgentBench(options, report, quick).run();
       case "fleet", "swarm" -> new FleetBench(options, report, quick).run(name);
       case "sets" -> new SetBench(report, options.directory().resolve("sets")).run();
-      case "vms" -> {
-        for (String part : List.of("crowd", "costs", "steady", "recover")) {
-          run(part, options, report, quick);
-        }
-      }
-      case "crowd" -> new CrowdedHostBench(report, options.directory().resolve(name), quick).run();
-      case "recover" ->
-          new RecoveryBench(report, options.directory().resolve(name), quick ? 100 : 1000).run();
       case "costs" -> new SaveCostBench(report, options.directory().resolve(name)).run();
-      case "steady" ->
-          SteadySaveBench.ofLargeFleet(report, options.directory().resolve(name), quick).run();
-      case "level" ->
-          SteadySaveBench.ofLongRun(report, options.directory().resolve(name), quick).run();
       case "footprint" -> new FootprintBench(options, report).run();
       case "failover" -> new FailoverBench(options, report).run();
       default -> throw new IllegalArgumentException(name);

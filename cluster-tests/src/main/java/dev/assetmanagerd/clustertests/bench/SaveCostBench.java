@@ -76,7 +76,9 @@ final class SaveCostBench {
       double entries = fleet.metric("raft_applied_index");
       for (int i = 0; i < count; i++) {
         if (vm.equals("saved")) {
-          SteadySaveBench.save(host, vm);
+          host.run(vm, IntStream.of(1));
+          host.call(VMS + "SaveVm", "{'name': 'saved', 'files': [" + VmFleet.SAVED + "]}");
+          host.call(VMS + "AwaitVm", "{'name': 'saved'}");
         } else {
           host.pause(vm, IntStream.of(1));
         }

@@ -49,14 +49,15 @@ final class ScaleBench implements Callable<Integer> {
     ALONE,
     LOAD,
     SAVES,
-    JOIN
+    JOIN,
+    RECOVER
   }
 
   @Option(
       names = "--parts",
       split = ",",
       description =
-          "apply: the cost of each operation, also at a tenth of the size; alone: the saves that one node accepts; load: three nodes under load; saves: the saves that they accept; join: a new node. The upgrade is always measured.")
+          "apply: the cost of each operation, also at a tenth of the size; alone: the saves that one node accepts; load: three nodes under load; saves: the saves that they accept; join: a new node; recover: vm recover on an empty node. The upgrade is always measured.")
   private Set<Part> parts = EnumSet.allOf(Part.class);
 
   @Option(names = "--live", description = "Live VMs, at least 1000.")
@@ -162,6 +163,9 @@ final class ScaleBench implements Callable<Integer> {
       }
       if (parts.contains(Part.JOIN)) {
         join(fleet);
+      }
+      if (parts.contains(Part.RECOVER)) {
+        recover(fleet);
       }
       fleet.cluster().assertAllRun();
     }
@@ -340,6 +344,26 @@ final class ScaleBench implements Callable<Integer> {
         "%.0f s; %.0f s of its CPU",
         seconds(watch.elapsed()),
         (double) NodeMeters.cpuNanos(List.of(node)) / 1e9);
+  }
+
+  private void recover(LargeFleet fleet) throws IOException, InterruptedException {
+    fleet.loseNodes();
+    Multiset<CountingS3.Request> before = fleet.bucket.requests();
+    Stopwatch watch = Stopwatch.createStarted();
+    long recovered = fleet.recover();
+    result(
+        "`vm recover` on an empty node",
+        "%.0f s for %,d live VMs",
+        seconds(watch.elapsed()),
+        recovered);
+    priced(
+        "`vm recover`",
+        RequestCounts.of(fleet.bucket.requestsSince(before), Purpose.values()),
+        1,
+        "one");
+    if (recovered < live) {
+      failures.add(text("only %,d of %,d VMs were recovered", recovered, live));
+    }
   }
 
   private void timed(String what, LargeFleet fleet, Runnable step) {

@@ -203,15 +203,6 @@ final class VmFleet implements AutoCloseable {
           .sum();
     }
 
-    long cpuMillis() {
-      return ProcessHandle.of(process.pid())
-          .orElseThrow()
-          .info()
-          .totalCpuDuration()
-          .orElseThrow()
-          .toMillis();
-    }
-
     /** Publishes a snapshot that VMs fork from. */
     void template(String id, int memoryBytes, int diskBytes)
         throws IOException, InterruptedException {
