@@ -234,6 +234,31 @@ class DriveDamageTest extends GuestFixture {
   }
 
   @Test
+  void referenceOutlastsAPrepareThatDropsTheMemory() throws Exception {
+    name = "unfit";
+    host = agentOn("xfs", name);
+    byte[] disk = upload(name + ".disk", MIB);
+    ok(create(name + ".set", "{'name': 'disk', 'assetId': 'unfit.disk'}"));
+    ok(call(host, "Create", name, ", 'from': 'unfit.set', 'monitor': 'firecracker 1.16'"));
+    ok(prepareVm(host, name, "first", ""));
+    Files.write(vm(host, "first/saved"), bytes(1, PAGE));
+    Files.writeString(vm(host, "first/state"), "state");
+    save(host, name, PAUSED + RELEASE);
+    ok(prepareVm(host, name, "booted", ", 'monitor': 'firecracker 1.17', 'bootIfUnfit': true"));
+    write(vm(host, "booted/disk"), MIB - PAGE, bytes(2, PAGE));
+    System.arraycopy(bytes(2, PAGE), 0, disk, MIB - PAGE, PAGE);
+    damageOnDrive(vm(host, "booted/disk"));
+    PageCache.drop(vm(host, "booted/disk"));
+    findDamageInExpandedFiles();
+
+    save(host, name, RELEASE);
+
+    TestAgent other = agent("unfit-other", ROOMY);
+    ok(prepareVm(other, name, "last", ""));
+    assertThat(Arrays.mismatch(Files.readAllBytes(vm(other, "last/disk")), disk)).isEqualTo(-1);
+  }
+
+  @Test
   void runThatBeganWithoutReferencesGetsThemAndLosesThemAtItsEnd() throws Exception {
     boot("xfs", "upgraded");
     Path references = host.directory.resolve("cache/references");

@@ -218,6 +218,7 @@ final class VmFilePlacement {
               .setPrepared(set)
               .setLast(set)
               .build();
+      host.assets().journal().references().transfer(placed.getPrepared(), set);
       host.assets().directories().put(record);
       host.directories().flush(record);
       return record;

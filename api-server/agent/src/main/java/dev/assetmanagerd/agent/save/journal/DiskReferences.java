@@ -4,11 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
-import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.file.DiskStat;
@@ -32,9 +30,8 @@ import org.slf4j.LoggerFactory;
  * Keeps a reflink of each disk of a running VM, as it was last prepared or saved. A block that the
  * disk still shares with it is no write of the guest, even if the drive has damaged it.
  *
- * <p>A reference is named after its checksum, or the save that made it, so an outdated one is never
- * found. They exist only on XFS, whose journal keeps their steps in order without a flush.
- * Thread-safe.
+ * <p>A reference is named after the set whose bytes it has, so an outdated one is never found. They
+ * exist only on XFS, whose journal keeps their steps in order without a flush. Thread-safe.
  */
 public record DiskReferences(Path root) {
   private static final Logger log = LoggerFactory.getLogger(DiskReferences.class);
@@ -48,7 +45,9 @@ public record DiskReferences(Path root) {
   }
 
   public Optional<Path> find(KnownSet set, String disk) {
-    return JournalMessages.file(set, disk).map(file -> path(set, file)).filter(Files::exists);
+    return set.getMarksCount() == 0
+        ? Optional.empty()
+        : Optional.of(path(set, disk)).filter(Files::exists);
   }
 
   /** Takes the files of which a new run gets reflinks. */
@@ -74,6 +73,16 @@ public record DiskReferences(Path root) {
         });
   }
 
+  /** Gives the references of a prepared set to another one that has the same disks. */
+  public void transfer(KnownSet from, KnownSet to) throws IOException {
+    for (SetFile file : to.getVariant().getFilesList()) {
+      Optional<Path> reference = find(from, file.getName());
+      if (reference.isPresent()) {
+        Files.move(reference.get(), path(to, file.getName()));
+      }
+    }
+  }
+
   void saved(KnownSet set, PendingSaveFiles files) {
     replace(
         set,
@@ -97,7 +106,7 @@ public record DiskReferences(Path root) {
       ChecksummedFiles.createDirectory(root);
       Files.createDirectory(directory);
       for (SetFile file : set.getVariant().getFilesList()) {
-        maker.make(file.getName(), path(set, file));
+        maker.make(file.getName(), path(set, file.getName()));
       }
     } catch (IOException e) {
       log.warn(
@@ -121,10 +130,9 @@ public record DiskReferences(Path root) {
     }
   }
 
-  private Path path(KnownSet set, SetFile disk) {
-    String bytes = set.getPublication().isEmpty() ? SetFiles.plainName(disk) : set.getPublication();
+  private Path path(KnownSet set, String disk) {
     return root.resolve(hash(set.getInfo().getVm().getName()))
-        .resolve(hash(bytes + "/" + disk.getName()));
+        .resolve(hash(set.getMarks(0) + "/" + disk));
   }
 
   private static String hash(String text) {
