@@ -1,0 +1,156 @@
+package dev.assetmanagerd.recovery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.base.Scheduler;
+import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.config.GcOptions;
+import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.garbage.GarbageFeature;
+import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.registry.model.BlobRef;
+import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import io.grpc.StatusRuntimeException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What a node may do with its store after each history. No job runs unless a step runs it. */
+class StoreRightsTest {
+  private static final StorageBackend LOCAL = StorageBackend.STORAGE_BACKEND_LOCAL;
+
+  @TempDir Path directory;
+  private final List<TestContext> processes = new ArrayList<>();
+  private LocalRegistry registry;
+  private SharedDirectoryBlobStore store;
+  private StoreOwnership ownership;
+  private RecoveryRecordWriter records;
+  private boolean collects = true;
+
+  /**
+   * The answers are, in this order: read the store; write to it; run scheduled deletions; purge
+   * saves that were deleted before the start; purge other such assets; delete a condemned blob,
+   * which first checks the store again if necessary.
+   */
+  @ParameterizedTest(name = "level {0}: {1}")
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          11 | start                                        | yes yes yes yes yes yes
+          11 | start no-leader                              | yes no  yes yes yes no
+          11 | start look                                   | yes yes no  no  no  yes
+          11 | start look reconcile                         | yes yes yes yes yes yes
+          11 | start look reconcile collection-off          | yes yes yes yes no  yes
+          11 | start look reconcile start                   | yes yes no  no  no  yes
+          11 | start look reconcile rollback                | yes yes yes no  no  yes
+          11 | start look reconcile rollback collection-off | yes yes yes no  no  yes
+          11 | start look reconcile restore                 | yes yes no  no  no  no
+          11 | start look reconcile recovery                | yes yes no  no  no  no
+          11 | start look reconcile other-owner look        | yes yes no  no  no  no
+          11 | start look reconcile other-store look        | no  no  yes yes yes no
+          11 | start look reconcile other-store start       | no  no  no  no  no  no
+          11 | other-owner start                            | yes no  no  no  no  no
+          7  | start                                        | yes yes yes yes yes yes
+          7  | start collection-off                         | yes yes yes yes no  yes
+          7  | other-owner start                            | yes no  no  no  no  no
+          """)
+  void rightsFollowFromTheHistory(int level, String history, String answers) throws IOException {
+    LocalRegistry.raise(directory.resolve("registry.db"), level);
+    registry = new LocalRegistry(directory.resolve("registry.db"));
+    store = SharedDirectoryBlobStore.open(directory.resolve("blobs"), "n1");
+    for (String step : history.split(" ", -1)) {
+      take(step);
+    }
+
+    assertThat(answers()).isEqualTo(answers.replaceAll(" +", " "));
+  }
+
+  private void take(String step) throws IOException {
+    switch (step) {
+      case "start" -> start("");
+      case "restore" -> start("restored");
+      case "look" -> ownership.look();
+      case "reconcile" -> records.reconciler().reconcileOnce();
+      case "rollback" -> ownership.keepOrphans(true);
+      case "recovery" -> ownership.takeOver("a recovery is running");
+      case "collection-off" -> collects = false;
+      case "no-leader" ->
+          registry.failWith(
+              new ClusterUnavailableException(
+                  ClusterUnavailableException.Reason.NO_LEADER, false, "no leader"));
+      case "other-owner" -> markers().put(StoreOwnerMarkers.newMarker(9), "another cluster", "");
+      case "other-store" -> {
+        markers().delete("");
+        take("other-owner");
+      }
+      default -> throw new AssertionError(step);
+    }
+  }
+
+  private StoreOwnerMarkers markers() throws IOException {
+    return StoreOwnerMarkers.read(store.files());
+  }
+
+  private void start(String lineage) {
+    Scheduler frozen = new Scheduler(Clock.systemUTC(), () -> 0);
+    var process =
+        new TestContext(registry, Duration.ofSeconds(30), Runnable::run, frozen, FailPoints.off());
+    processes.add(process);
+    var identity = new StoreIdentity(process.node.registry(), store, List::of);
+    ownership =
+        new StoreOwnership(
+            process.node, store, identity, "test", lineage, StoreOwnership.POLL_INTERVAL);
+    records = new RecoveryRecordWriter(process.node, ownership, store, () -> LOCAL);
+    new LostClusterDetector().watch(process.node, ownership);
+  }
+
+  private String answers() {
+    boolean current = records.reconciler().isCurrent();
+    var options = GcOptions.read(ServiceFixture.config(Map.of("GC_ENABLED", "" + collects)));
+    return Stream.of(
+            passes(ownership.identity()::requireReadable),
+            passes(ownership.identity()::requireWritable),
+            current,
+            current && !ownership.keepsOrphans(),
+            !GarbageFeature.inDoubt(options, records).getAsBoolean(),
+            deletesCondemnedBlob())
+        .map(answer -> answer ? "yes" : "no")
+        .collect(Collectors.joining(" "));
+  }
+
+  private boolean deletesCondemnedBlob() {
+    List<BlobRef> deletable = new ArrayList<>();
+    return passes(() -> deletable.addAll(records.deletable(List.of(new BlobRef(LOCAL, "blob")))))
+        && !deletable.isEmpty();
+  }
+
+  private static boolean passes(ThrowingCallable check) {
+    Throwable refusal = catchThrowable(check);
+    if (refusal != null) {
+      assertThat(refusal).isInstanceOfAny(IOException.class, StatusRuntimeException.class);
+    }
+    return refusal == null;
+  }
+
+  @AfterEach
+  void stop() {
+    processes.forEach(TestContext::close);
+    registry.close();
+  }
+}
