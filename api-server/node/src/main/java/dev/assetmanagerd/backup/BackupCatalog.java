@@ -13,6 +13,7 @@ import dev.assetmanagerd.log.v1.ForgetBackup;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TendBackups;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.blob.BlobsKeptForBackups;
 import io.grpc.Context;
@@ -101,17 +102,14 @@ final class BackupCatalog {
    * After a rollback or a restore, an image that is kept only for backups may have been uploaded
    * again. Both need a restart, so only blobs that were kept at the first call are spared. A
    * recovery can delete more, so then all are spared. For one thread.
-   *
-   * @param inDoubt whether the registry may be outdated
-   * @param recovered whether it is known to be outdated, and nobody has requested a sweep since
    */
-  BackupsTended tend(long term, boolean inDoubt, boolean recovered) {
+  BackupsTended tend(long term, DeletionRights rights) {
     if (keptAtStart < 0) {
       keptAtStart = registry.readLocal(view -> view.blobs().lastKeepingBackup());
     }
     long spared = 0;
-    if (inDoubt && FormatFeature.SPARED_BLOBS.isIn(formatLevel())) {
-      spared = recovered ? BlobsKeptForBackups.SPARE_ALL : keptAtStart;
+    if (!rights.mayPurgeEarlierAssets() && FormatFeature.SPARED_BLOBS.isIn(formatLevel())) {
+      spared = rights.keepsOrphans() ? BlobsKeptForBackups.SPARE_ALL : keptAtStart;
     }
     return propose(
             Command.newBuilder()

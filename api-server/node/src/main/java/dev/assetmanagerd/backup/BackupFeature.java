@@ -5,6 +5,7 @@ import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.recovery.LostClusterDetector;
 import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.registry.model.LogPosition;
@@ -15,7 +16,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -34,7 +34,6 @@ public final class BackupFeature {
    * @param inStore opens the place in the blob store; empty if no backups are kept there
    * @param copier writes a consistent copy of this node's registry
    * @param blobs the cluster's blob store
-   * @param inDoubt whether the registry may be outdated
    * @throws IOException if files of an earlier process cannot be removed
    */
   public static void start(
@@ -45,7 +44,7 @@ public final class BackupFeature {
       Function<Path, LogPosition> copier,
       BlobStore blobs,
       StoreOwnership ownership,
-      BooleanSupplier inDoubt,
+      Supplier<DeletionRights> rights,
       LostClusterDetector restore)
       throws IOException {
     place.ifPresent(node::closeAtStop);
@@ -56,8 +55,7 @@ public final class BackupFeature {
         new BackupMaker(
             options, registry, copier, meters, node.clock(), node.scheduler()::nanoTime);
     BackupRetention retention =
-        new BackupRetention(
-            options.keep(), place, registry, maker, inDoubt, ownership::keepsOrphans, meters);
+        new BackupRetention(options.keep(), place, registry, maker, rights, meters);
     Optional<BackupsInBlobStore> defaults =
         inStore.map(places -> new BackupsInBlobStore(node, ownership, blobs, places, maker));
     defaults.ifPresent(BackupsInBlobStore::start);

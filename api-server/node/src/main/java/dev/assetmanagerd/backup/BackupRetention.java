@@ -4,6 +4,7 @@ import com.google.common.util.concurrent.AtomicDouble;
 import dev.assetmanagerd.log.v1.Backup;
 import dev.assetmanagerd.log.v1.Backup.State;
 import dev.assetmanagerd.log.v1.BackupsTended;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.telemetry.Meters;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,8 +38,7 @@ final class BackupRetention {
   private final Optional<BackupDestination> place;
   private final BackupCatalog registry;
   private final BackupMaker maker;
-  private final BooleanSupplier inDoubt;
-  private final BooleanSupplier recovered;
+  private final Supplier<DeletionRights> rights;
   private final AtomicDouble filesMissing;
 
   /** Ids of backups whose files were missing at the last check. They have been logged. */
@@ -48,11 +49,9 @@ final class BackupRetention {
       Optional<BackupDestination> place,
       BackupCatalog registry,
       BackupMaker maker,
-      BooleanSupplier inDoubt,
-      BooleanSupplier recovered,
+      Supplier<DeletionRights> rights,
       Meters meters) {
-    this.inDoubt = inDoubt;
-    this.recovered = recovered;
+    this.rights = rights;
     this.keep = keep;
     this.place = place;
     this.registry = registry;
@@ -83,7 +82,7 @@ final class BackupRetention {
   private void tend(long term, BooleanSupplier leads) {
     boolean more = true;
     while (more && leads.getAsBoolean()) {
-      BackupsTended tended = registry.tend(term, inDoubt.getAsBoolean(), recovered.getAsBoolean());
+      BackupsTended tended = registry.tend(term, rights.get());
       tended.getBackupIdsList().forEach(id -> log.info("backup {} has expired", id));
       if (tended.getReleasedBlobs() > 0) {
         log.info(

@@ -9,13 +9,14 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.SetRows;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows.Deletion;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,8 +37,7 @@ final class DeletedAssetPurger {
   private static final int MAX_HELD_BLOBS = 100_000;
 
   private final RegistryAccess registry;
-  private final BooleanSupplier inDoubt;
-  private final BooleanSupplier outdated;
+  private final Supplier<DeletionRights> rights;
   private final long startedAt;
 
   /** The last deletion that was held. For the reaper's thread. */
@@ -46,10 +46,9 @@ final class DeletedAssetPurger {
   /** Whether saves were among the deletions that {@link #lastHeld} has passed. */
   private boolean heldSaves;
 
-  DeletedAssetPurger(NodeContext node, BooleanSupplier inDoubt, BooleanSupplier outdated) {
+  DeletedAssetPurger(NodeContext node, Supplier<DeletionRights> rights) {
     this.registry = node.registry();
-    this.inDoubt = inDoubt;
-    this.outdated = outdated;
+    this.rights = rights;
     this.startedAt = node.clock().instant().getEpochSecond();
   }
 
@@ -58,7 +57,7 @@ final class DeletedAssetPurger {
     if (!mayHold()) {
       return purge(term, "");
     }
-    boolean holdsSaves = outdated.getAsBoolean();
+    boolean holdsSaves = !rights.get().mayPurgeEarlierSaves();
     if (heldSaves && !holdsSaves) {
       lastHeld = null;
     }
@@ -83,7 +82,7 @@ final class DeletedAssetPurger {
 
   /** The sizes of the blobs of held assets, by location, unless a live asset uses them too. */
   Map<String, Long> heldBlobs() {
-    boolean holdsSaves = outdated.getAsBoolean();
+    boolean holdsSaves = !rights.get().mayPurgeEarlierSaves();
     Map<String, Long> sizes = new HashMap<>();
     List<Deletion> page = mayHold() ? expired(null) : List.of();
     for (;
@@ -112,7 +111,7 @@ final class DeletedAssetPurger {
   }
 
   private boolean mayHold() {
-    return inDoubt.getAsBoolean()
+    return !rights.get().mayPurgeEarlierAssets()
         && registry
             .readLocal(view -> view.deleted().oldest())
             .filter(this::predatesStart)

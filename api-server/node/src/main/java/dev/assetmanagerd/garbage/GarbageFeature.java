@@ -12,9 +12,9 @@ import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.leader.JobRunner;
 import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.recovery.RecoveryService;
-import dev.assetmanagerd.recovery.StoreOwnership;
 import dev.assetmanagerd.recovery.VmRecovery;
 import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
 import dev.assetmanagerd.settings.GarbageOptions;
@@ -23,7 +23,6 @@ import dev.assetmanagerd.storage.blob.UploadPartStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
@@ -51,12 +50,9 @@ public final class GarbageFeature {
 
     Executor threads = node.threads(Threads.pool("blob-delete-%d", DeletionWorker.S3_AT_ONCE));
     RegistryAccess registry = node.registry();
-    StoreOwnership ownership = recoveryRecords.ownership();
-    DeletedAssetPurger expired =
-        new DeletedAssetPurger(
-            node,
-            inDoubt(options, recoveryRecords),
-            () -> !recoveryRecords.reconciler().isCurrent() || ownership.keepsOrphans());
+    Supplier<DeletionRights> rights =
+        () -> recoveryRecords.reconciler().deletionRights(options.enabled());
+    DeletedAssetPurger expired = new DeletedAssetPurger(node, rights);
     this.reaper = node.leaderJob("asset-reaper", JobSchedule.every(REAPER_INTERVAL));
     reaper.start(
         new DeletionWorker(
@@ -116,7 +112,7 @@ public final class GarbageFeature {
       UnaryOperator<LeaderJob> asOwner =
           job ->
               term -> {
-                if (recoveryRecords.reconciler().isCurrent()) {
+                if (rights.get().mayCollect()) {
                   job.run(term);
                 }
               };
@@ -129,18 +125,6 @@ public final class GarbageFeature {
       node.leaderJob("upload-sweeper", JobSchedule.spread(PART_SWEEP_INTERVAL))
           .start(asOwner.apply(partSweep::runOnSchedule));
     }
-  }
-
-  /**
-   * Whether the registry may be outdated. A short rollback cannot be detected, so the guide has
-   * operators turn collection off after any.
-   */
-  public static BooleanSupplier inDoubt(
-      GarbageOptions options, RecoveryRecordWriter recoveryRecords) {
-    return () ->
-        !options.enabled()
-            || !recoveryRecords.reconciler().isCurrent()
-            || recoveryRecords.ownership().keepsOrphans();
   }
 
   /** Wakes the reaper, because there is something to delete. */

@@ -185,13 +185,13 @@ public final class VmReconciler implements LeaderJob {
         : next.isExpired() && ownership.keepsOrphans();
   }
 
-  /**
-   * Whether the cluster owns its store, and this process has found no newer VMs there. Does not
-   * block.
-   */
-  public boolean isCurrent() {
-    return ownership.refusal().isEmpty()
-        && (ownership.recorded().isEmpty() || reconciled.equals(ownership.tenure()));
+  /** Does not call the store, so it answers also while that hangs. */
+  public DeletionRights deletionRights(boolean collects) {
+    boolean current =
+        ownership.refusal().isEmpty()
+            && (ownership.recorded().isEmpty() || reconciled.equals(ownership.tenure()));
+    // Read last: a reconciliation that finds a rollback sets it just before it counts as complete.
+    return new DeletionRights(current, ownership.keepsOrphans(), collects);
   }
 
   /**

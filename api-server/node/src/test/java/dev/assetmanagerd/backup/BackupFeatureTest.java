@@ -17,6 +17,7 @@ import dev.assetmanagerd.raft.RaftNodeOptions;
 import dev.assetmanagerd.raft.base.PeerLink;
 import dev.assetmanagerd.raft.base.PeerSpec;
 import dev.assetmanagerd.raft.leader.LeadershipListener;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.model.AuditQuery;
 import dev.assetmanagerd.s3server.FreePorts;
@@ -341,8 +342,7 @@ class BackupFeatureTest {
             Optional.empty(),
             registry,
             before.maker,
-            () -> false,
-            () -> false,
+            () -> new DeletionRights(true, false, true),
             context.node.meters())
         .run(leading(), () -> true);
     assertThat(known())
@@ -636,7 +636,12 @@ class BackupFeatureTest {
         new BackupMaker(options, registry, node::copyRegistry, meters, clock, System::nanoTime);
     BackupRetention retention =
         new BackupRetention(
-            KEEP, Optional.of(place), registry, maker, () -> false, () -> false, meters);
+            KEEP,
+            Optional.of(place),
+            registry,
+            maker,
+            () -> new DeletionRights(true, false, true),
+            meters);
     ScheduledBackups scheduled =
         new ScheduledBackups(
             options.interval(),

@@ -22,6 +22,7 @@ import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException;
+import dev.assetmanagerd.recovery.DeletionRights;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobDeleter;
@@ -94,7 +95,7 @@ class DeletionWorkerTest {
             deleter,
             (term, condemned) -> condemned,
             view -> location -> false,
-            new DeletedAssetPurger(context.node, () -> false, () -> false),
+            new DeletedAssetPurger(context.node, () -> new DeletionRights(true, false, true)),
             rate,
             Runnable::run,
             interval,

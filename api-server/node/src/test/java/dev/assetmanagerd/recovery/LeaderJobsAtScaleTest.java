@@ -180,7 +180,7 @@ class LeaderJobsAtScaleTest {
         },
         fleet.countedStore,
         ownership,
-        () -> false,
+        () -> new DeletionRights(true, false, true),
         detector);
   }
 

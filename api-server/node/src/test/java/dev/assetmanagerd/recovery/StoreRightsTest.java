@@ -6,13 +6,10 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.LocalRegistry;
-import dev.assetmanagerd.config.GcOptions;
 import dev.assetmanagerd.feature.TestContext;
-import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.BlobRef;
-import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -21,7 +18,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -121,14 +117,13 @@ class StoreRightsTest {
   }
 
   private String answers() {
-    boolean current = records.reconciler().isCurrent();
-    var options = GcOptions.read(ServiceFixture.config(Map.of("GC_ENABLED", "" + collects)));
+    DeletionRights rights = records.reconciler().deletionRights(collects);
     return Stream.of(
             passes(ownership.identity()::requireReadable),
             passes(ownership.identity()::requireWritable),
-            current,
-            current && !ownership.keepsOrphans(),
-            !GarbageFeature.inDoubt(options, records).getAsBoolean(),
+            rights.mayCollect(),
+            rights.mayPurgeEarlierSaves(),
+            rights.mayPurgeEarlierAssets(),
             deletesCondemnedBlob())
         .map(answer -> answer ? "yes" : "no")
         .collect(Collectors.joining(" "));

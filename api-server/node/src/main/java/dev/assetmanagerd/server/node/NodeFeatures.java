@@ -48,7 +48,6 @@ import dev.assetmanagerd.fleet.PendingRevocationsAndErasures;
 import dev.assetmanagerd.fleet.PrefetchFeature;
 import dev.assetmanagerd.fleet.ReportingAgents;
 import dev.assetmanagerd.fleet.SlowFetchWaiter;
-import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.garbage.scrub.SuspectBlobVerifier;
 import dev.assetmanagerd.guard.NodeRevocationsAndErasures;
 import dev.assetmanagerd.guard.RevocationService;
@@ -337,7 +336,7 @@ record NodeFeatures(
           raft::copyRegistry,
           resources.store(),
           recoveryRecords.ownership(),
-          GarbageFeature.inDoubt(GcOptions.read(config), recoveryRecords),
+          () -> recoveryRecords.reconciler().deletionRights(config.get(GcOptions.GC_ENABLED)),
           resources.restore());
     } catch (IOException e) {
       throw new StartException("cannot remove the temporary files of earlier backups: " + e, e);
