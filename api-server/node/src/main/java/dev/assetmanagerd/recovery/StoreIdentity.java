@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,16 +32,32 @@ public final class StoreIdentity {
   /** A new marker is in the registry a moment before it is in the store. */
   private static final int NEW_MARKER_RETRIES = 6;
 
-  /**
-   * @param markers that the registry expected
-   * @param confirmed false if the registry may have been outdated, like that of a joining node
-   */
-  private record Verdict(List<String> markers, Optional<String> mismatch, boolean confirmed) {}
+  private enum Stage {
+    UNCHECKED,
+    /** Checked against a registry that may have been outdated, like that of a joining node. */
+    PROVISIONAL,
+    CONFIRMED
+  }
+
+  /** The result of comparing the store with the markers that the registry expected. */
+  private record Verdict(Stage stage, List<String> markers, Optional<String> mismatch) {
+    boolean mayRead() {
+      return stage != Stage.UNCHECKED && mismatch.isEmpty();
+    }
+
+    boolean isAccepted() {
+      return stage == Stage.CONFIRMED && mismatch.isEmpty();
+    }
+
+    boolean mayWrite(List<String> expectedNow) {
+      return isAccepted() && markers.equals(expectedNow);
+    }
+  }
 
   private final RegistryAccess registry;
   private final BlobStore store;
   private final Supplier<List<String>> workingMembers;
-  private volatile @Nullable Verdict verdict;
+  private volatile Verdict verdict = new Verdict(Stage.UNCHECKED, List.of(), Optional.empty());
   private volatile boolean unreachable;
   private volatile Supplier<Optional<String>> awaitedRestore = Optional::empty;
 
@@ -80,7 +95,7 @@ public final class StoreIdentity {
 
   /** The result of the last check. Does not block. */
   public Optional<String> mismatch() {
-    return Optional.ofNullable(verdict).flatMap(Verdict::mismatch);
+    return verdict.mismatch();
   }
 
   /** Whether the first check is still running. Does not block. */
@@ -90,30 +105,28 @@ public final class StoreIdentity {
 
   /** Whether a check has used the cluster's registry, and not the empty one of a joining node. */
   boolean isConfirmed() {
-    Verdict last = verdict;
-    return last != null && last.confirmed();
+    return verdict.stage() == Stage.CONFIRMED;
   }
 
   /** Throws for a wrong store, in which all blobs would seem lost. Needs no leader. */
   public void requireReadable() throws IOException {
-    if (verdict == null || mismatch().isPresent()) {
+    if (!verdict.mayRead()) {
       require(publish(examine(false)));
     }
   }
 
   /** Throws unless the store is known to be the right one. Usually needs no request. */
   public void requireWritable() throws IOException {
-    Verdict last = verdict;
-    if (last == null
-        || !last.confirmed()
-        || last.mismatch().isPresent()
-        || !last.markers().equals(expectedMarkers())) {
+    if (!verdict.mayWrite(expectedMarkers())) {
       require(check());
     }
     require(awaitedRestore.get());
   }
 
-  /** A new cluster expects no particular store, but the store's owner would delete its uploads. */
+  /**
+   * Refuses writes while the supplier gives a reason. A new cluster accepts any store, but if that
+   * has another owner, the owner would delete the new cluster's uploads.
+   */
   void refuseWritesDuring(Supplier<Optional<String>> awaitedRestore) {
     this.awaitedRestore = awaitedRestore;
   }
@@ -133,7 +146,7 @@ public final class StoreIdentity {
   @CanIgnoreReturnValue
   public Optional<String> check() throws IOException {
     Verdict now = examine(false);
-    if (!now.confirmed()) {
+    if (now.stage() != Stage.CONFIRMED) {
       registry.awaitLinearizable();
       now = examine(true);
     }
@@ -145,25 +158,22 @@ public final class StoreIdentity {
 
   private boolean lacksNewMarker(Verdict now) {
     Verdict last = verdict;
-    return now.mismatch().isPresent()
-        && last != null
-        && last.confirmed()
-        && last.mismatch().isEmpty()
-        && !last.markers().equals(now.markers());
+    return now.mismatch().isPresent() && last.isAccepted() && !last.markers().equals(now.markers());
   }
 
   private Verdict examine(boolean caughtUp) throws IOException {
     ExpectedStore expected = registry.readLocal(ExpectedStore::of);
     Verdict last = verdict;
-    boolean confirmed = last != null && last.confirmed();
-    if (last != null && confirmed && last.mismatch().isEmpty() && expected.markers().isEmpty()) {
+    if (last.isAccepted() && expected.markers().isEmpty()) {
       // A store that was accepted by its blobs does not become another one by losing some.
-      return new Verdict(List.of(), Optional.empty(), true);
+      return new Verdict(Stage.CONFIRMED, List.of(), Optional.empty());
     }
+    boolean confirmed =
+        last.stage() == Stage.CONFIRMED || caughtUp || !expected.markers().isEmpty();
     return new Verdict(
+        confirmed ? Stage.CONFIRMED : Stage.PROVISIONAL,
         expected.markers(),
-        expected.mismatch(store),
-        confirmed || caughtUp || !expected.markers().isEmpty());
+        expected.mismatch(store));
   }
 
   @CanIgnoreReturnValue
@@ -196,7 +206,7 @@ public final class StoreIdentity {
 
   /** Call it when the cluster has adopted this node's store. */
   void adopted() {
-    publish(new Verdict(expectedMarkers(), Optional.empty(), true));
+    publish(new Verdict(Stage.CONFIRMED, expectedMarkers(), Optional.empty()));
   }
 
   List<String> expectedMarkers() {
