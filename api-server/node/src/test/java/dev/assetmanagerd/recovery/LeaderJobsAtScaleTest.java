@@ -133,6 +133,9 @@ class LeaderJobsAtScaleTest {
               .sweepOrphans(SweepOrphansRequest.newBuilder().setMinAgeSeconds(1).build());
       assertThat(swept.getAssetWithoutBlobCount()).isZero();
       assertThat(fleet.allRequests()).as("requests of a sweep").isLessThan(SMALL / 2);
+      assertThat(fleet.reads)
+          .as("reads of a sweep, which the VMs of a part must share")
+          .hasValueLessThan(16 * RecoveryRecordFiles.PARTS);
       costs.put("a requested sweep", Cost.of(fleet));
 
       Set<String> jobs = Sets.difference(leaderJobs(), NOT_RUN.keySet());

@@ -51,6 +51,9 @@ final class StoredFleet implements AutoCloseable {
   /** How often the listing of all VMs' records has begun. */
   final AtomicInteger scans = new AtomicInteger();
 
+  /** The number of read transactions. */
+  final AtomicInteger reads = new AtomicInteger();
+
   StoredFleet(Path directory) throws IOException {
     Files.createDirectories(directory);
     BlobStore[] counted = {null};
@@ -60,7 +63,11 @@ final class StoredFleet implements AutoCloseable {
             Map.of(ServiceFixture.FROZEN, "", "UNDELETE_WINDOW", "1h", "GC_RATE_LIMIT", "10000"),
             store -> counted[0] = counted(BlobStore.class, store));
     countedStore = counted[0];
-    node.registry.reportRowsTo(count -> rows.merge(thread(), count, Math::max));
+    node.registry.reportRowsTo(
+        count -> {
+          reads.incrementAndGet();
+          rows.merge(thread(), count, Math::max);
+        });
     node.module.scheduler().awaitIdle();
   }
 
@@ -99,6 +106,7 @@ final class StoredFleet implements AutoCloseable {
     requests.clear();
     rows.clear();
     scans.set(0);
+    reads.set(0);
   }
 
   int allRequests() {
