@@ -83,7 +83,7 @@ import java.util.function.Supplier;
  */
 final class AgentApi {
   private static final int WAITING_THREADS = 2048;
-  private static final int PAUSING_THREADS = 32;
+  private static final int SAVE_THREADS = 32;
   private static final int WAITING_THREADS_PER_VM = 256;
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
 
@@ -105,7 +105,7 @@ final class AgentApi {
   private final HostLeases leases;
   private final AssetPreparer preparation;
   private final AssetFiles files;
-  private final AcceptedSaveCalls snapshots;
+  private final AcceptedSaveCalls saves;
   private final HostVmCalls vms;
   private final Duration fetchTimeout;
 
@@ -116,7 +116,7 @@ final class AgentApi {
   private final VmCallShares waitingPerVm;
 
   /** Runs the calls that copy the files of a paused VM. */
-  private final VmCallShares pausing;
+  private final VmCallShares saveThreads;
 
   AgentApi(
       AgentSettings settings,
@@ -130,7 +130,7 @@ final class AgentApi {
     this.newest = assets.newest;
     this.secrets = assets.secrets;
     this.preparation = vms.preparation;
-    this.snapshots = vms.snapshots;
+    this.saves = vms.saves;
     this.vms = vms.service;
     this.leases =
         new HostLeases(
@@ -142,8 +142,8 @@ final class AgentApi {
     this.fetchTimeout = settings.prepare().fetchTimeout();
     this.waiting = with.threads(Threads.unqueued("asset-prepare-%d", WAITING_THREADS));
     this.waitingPerVm = VmCallShares.refusing(waiting, WAITING_THREADS_PER_VM);
-    this.pausing =
-        VmCallShares.inTurn(with.threads(Threads.pool("agent-pause-%d", PAUSING_THREADS)));
+    this.saveThreads =
+        VmCallShares.inTurn(with.threads(Threads.pool("agent-pause-%d", SAVE_THREADS)));
   }
 
   /** Each call must pass a {@link CallInterceptor} first. */
@@ -154,9 +154,8 @@ final class AgentApi {
             SetServiceGrpc.getDiscardSnapshotMethod(),
                 blocking(
                     "id",
-                    (DiscardSnapshotRequest request, Metadata headers) ->
-                        snapshots.discard(request)),
-            SetServiceGrpc.getDeleteVmMethod(), blocking("name", snapshots::deleteVm),
+                    (DiscardSnapshotRequest request, Metadata headers) -> saves.discard(request)),
+            SetServiceGrpc.getDeleteVmMethod(), blocking("name", saves::deleteVm),
             VmServiceGrpc.getCreateVmMethod(), inTime(vms::create),
             VmServiceGrpc.getPrepareVmMethod(), inTime(vms::prepare),
             VmServiceGrpc.getSaveVmMethod(), saving("name", vms::save),
@@ -241,7 +240,7 @@ final class AgentApi {
 
   private <Q extends Message, S> ServerCallHandler<Q, S> saving(
       String field, Blocking<Q, S> method) {
-    ServerCallHandler<Q, S> save = blocking(pausing, field, method);
+    ServerCallHandler<Q, S> save = blocking(saveThreads, field, method);
     return (call, headers) -> Contexts.interceptCall(SaveArrival.now(), call, headers, save);
   }
 
@@ -317,20 +316,20 @@ final class AgentApi {
                   cast(GetAssetResponse.newBuilder().setAsset(offline.asset(id, visible)).build()));
     }
     if (request instanceof AwaitSnapshotRequest asked) {
-      return cast(snapshots.waits().await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
+      return cast(saves.waits().await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
     }
     if (request instanceof ListPendingSnapshotsRequest) {
       return cast(
           ownAnswer(
               secrets.hidesFrom(caller)
                   ? ListPendingSnapshotsResponse.getDefaultInstance()
-                  : snapshots.list()));
+                  : saves.list()));
     }
     if (request instanceof AcquireAssetRequest asked) {
       return cast(
-          secrets.hidesFrom(caller) || snapshots.journal().pending(asked.getAssetId()).isEmpty()
+          secrets.hidesFrom(caller) || saves.journal().pending(asked.getAssetId()).isEmpty()
               ? leases.acquire(scope, asked, received, visible)
-              : snapshots
+              : saves
                   .waits()
                   .await(scope, asked.getAssetId())
                   .thenComposeAsync(
@@ -339,12 +338,12 @@ final class AgentApi {
     }
     if (request instanceof ReleaseAssetRequest asked) {
       return cast(
-          snapshots.release(lease -> lease.getLeaseId().equals(asked.getLeaseId()))
+          saves.release(lease -> lease.getLeaseId().equals(asked.getLeaseId()))
               ? ownAnswer(ReleaseAssetResponse.getDefaultInstance())
               : leases.release(scope, asked, received));
     }
     if (request instanceof ReleaseHolderRequest asked) {
-      snapshots.release(lease -> lease.getAcquiredBy().equals(asked.getAcquiredBy()));
+      saves.release(lease -> lease.getAcquiredBy().equals(asked.getAcquiredBy()));
       leases.releasePending(asked.getAcquiredBy());
     }
     if (request instanceof AcquireLeasesRequest asked) {

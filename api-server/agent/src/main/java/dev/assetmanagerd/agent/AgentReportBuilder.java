@@ -58,7 +58,7 @@ final class AgentReportBuilder {
         .setCacheMaxBytes(assets.cache.maxBytes())
         .setCacheFiles(assets.cache.filesHeld())
         .setOfflineAnswers(assets.offline.count())
-        .setPendingSnapshots(vms.snapshots.countPending())
+        .setPendingSnapshots(vms.saves.countPending())
         .addAllWarnings(warnings());
     orders.addTo(report);
     report.putAllClaims(vms.service.claims());
@@ -87,7 +87,7 @@ final class AgentReportBuilder {
 
   /** Returns what `host list` warns of, and logs what is new. */
   private List<String> warnings() {
-    List<String> warnings = new ArrayList<>(vms.snapshots.warnings());
+    List<String> warnings = new ArrayList<>(vms.saves.warnings());
     assets.cluster.bucket().warning().ifPresent(warnings::add);
     if (assets.catalog.countOfOtherLineage() > 0) {
       warnings.add(

@@ -30,7 +30,7 @@ final class AgentVmComponents {
   final HostImagePrefetcher images;
   final AssetPreparer preparation;
   final VmDirectoryRecords directories;
-  final AcceptedSaveCalls snapshots;
+  final AcceptedSaveCalls saves;
   final HostVmCalls service;
 
   AgentVmComponents(AgentSettings settings, HostAgent.Resources with, AgentAssetComponents assets)
@@ -65,7 +65,7 @@ final class AgentVmComponents {
                 assets.lookup,
                 journal,
                 assets.leaseQueue,
-                Threads.pool("agent-snapshot-%d", settings.snapshotUploads()),
+                Threads.pool("agent-snapshot-%d", settings.saveUploads()),
                 with.clock(),
                 with.failPoints(),
                 with.meters()));
@@ -102,14 +102,14 @@ final class AgentVmComponents {
             with.signatures(),
             with.clock());
 
-    snapshots = new AcceptedSaveCalls(assets.cluster, publisher, journal, uploads);
+    saves = new AcceptedSaveCalls(assets.cluster, publisher, journal, uploads);
 
     service =
         new HostVmCalls(
             settings,
             preparation,
             hostAssets,
-            snapshots,
+            saves,
             with.placement(),
             new HostVmCalls.Environment(
                 with.clock(),

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  */
 record ErasedVmCleanup(
     HostVmCalls vms,
-    AcceptedSaveCalls snapshots,
+    AcceptedSaveCalls saves,
     VmDirectoryRecords directories,
     OfflineCatalog catalog,
     BlobCache cache,
@@ -50,12 +50,12 @@ record ErasedVmCleanup(
     ErasedSaves erased = new ErasedSaves(erasures);
     // First, because a save that ends meanwhile may be too late to be discarded.
     boolean wasSaving =
-        erasures.stream().map(Erasure::getName).anyMatch(snapshots.publisher()::isSaving);
+        erasures.stream().map(Erasure::getName).anyMatch(saves.publisher()::isSaving);
     for (Erasure erasure : erasures) {
-      snapshots.publisher().discardUnfinished(erasure.getName());
-      for (Publication entry : Lists.reverse(snapshots.journal().pendingOf(erasure.getName()))) {
+      saves.publisher().discardUnfinished(erasure.getName());
+      for (Publication entry : Lists.reverse(saves.journal().pendingOf(erasure.getName()))) {
         if (ErasedSaves.include(erasure, entry, vms.uidOf(entry.getSet().getClaim()))
-            && snapshots.uploads().discard(entry)) {
+            && saves.uploads().discard(entry)) {
           log.info("save {} is discarded, because its VM was erased", entry.getSet().getId());
         }
       }
@@ -86,7 +86,7 @@ record ErasedVmCleanup(
     }
     for (Erasure erasure : erasures) {
       // Its upload will show whether such a save is lost, or belongs to a later VM.
-      if (snapshots.journal().pendingOf(erasure.getName()).stream()
+      if (saves.journal().pendingOf(erasure.getName()).stream()
           .anyMatch(entry -> ErasedSaves.mayInclude(erasure, entry))) {
         throw new IOException(
             "the erasure cannot finish yet, because a pending save may belong to the"
@@ -101,8 +101,8 @@ record ErasedVmCleanup(
     // In this order, because a file that is in use enters the cache.
     return prepares.isEmpty()
         && directories.all().isEmpty()
-        && snapshots.journal().pending().isEmpty()
-        && catalog.snapshots().isEmpty()
+        && saves.journal().pending().isEmpty()
+        && catalog.saves().isEmpty()
         && cache.filesHeld() == 0;
   }
 
@@ -124,7 +124,7 @@ record ErasedVmCleanup(
             .ifPresent(set -> files.addAll(Manifests.files(set.manifest())));
       }
     }
-    SaveJournal journal = snapshots.journal();
+    SaveJournal journal = saves.journal();
     Stream.concat(
             journal.pending().stream().map(Publication::getParent),
             directories.all().stream()
@@ -139,7 +139,7 @@ record ErasedVmCleanup(
   }
 
   private boolean isOfErasedVm(KnownSet set, ErasedSaves erased) {
-    KnownSet current = snapshots.journal().current(set);
+    KnownSet current = saves.journal().current(set);
     long createdAt =
         current.getMembersList().stream().mapToLong(Asset::getCreatedAt).max().orElse(0);
     return erased.include(set.getInfo(), createdAt) || erased.include(current.getInfo(), createdAt);

@@ -5,7 +5,7 @@ import dev.assetmanagerd.access.SecretReadLog;
 import dev.assetmanagerd.agent.catalog.CatalogUpdater;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.image.AgentReporter;
-import dev.assetmanagerd.agent.image.CachedSnapshotReports;
+import dev.assetmanagerd.agent.image.CachedSaveReports;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
@@ -99,7 +99,7 @@ public final class HostAgent {
    * Opens the state file and the cache. Calls nobody yet.
    *
    * @throws BlobStoreUnavailableException if the cache cannot be used
-   * @throws IOException if the journal of snapshots cannot be read
+   * @throws IOException if the journal of saves cannot be read
    */
   public HostAgent(AgentSettings settings, Resources with) throws IOException {
 
@@ -121,7 +121,7 @@ public final class HostAgent {
             settings.directory().resolve("orders"),
             new ErasedVmCleanup(
                 vms.service,
-                vms.snapshots,
+                vms.saves,
                 vms.directories,
                 assets.catalog,
                 assets.cache,
@@ -134,7 +134,7 @@ public final class HostAgent {
                 assets.cluster.nodes(),
                 assets.catalog,
                 vms.images,
-                new CachedSnapshotReports(assets.catalog, vms.images.prefetcher(), assets.cache),
+                new CachedSaveReports(assets.catalog, vms.images.prefetcher(), assets.cache),
                 status::report,
                 status::take));
     wakeOnChanges();
@@ -217,9 +217,9 @@ public final class HostAgent {
     orders.tell(listener);
   }
 
-  /** Whether waiting may make a pending snapshot durable. */
+  /** Whether waiting may make a pending save durable. */
   public boolean isUploading() {
-    return vms.snapshots.uploads().isBusy();
+    return vms.saves.uploads().isBusy();
   }
 
   public BlobCache cache() {

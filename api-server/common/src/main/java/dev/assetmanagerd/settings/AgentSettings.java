@@ -25,7 +25,7 @@ public record AgentSettings(
     Duration offlineStarts,
     boolean offlineLeases,
     Duration readMaxAge,
-    int snapshotUploads,
+    int saveUploads,
     int packThreads,
     PackSizeThresholds packSizes,
     boolean confinesVms,

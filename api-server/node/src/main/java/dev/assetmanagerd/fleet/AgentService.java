@@ -310,7 +310,7 @@ public final class AgentService {
         .setAsset(found.asset())
         .addAllSignatures(found.signatures())
         .putAllMembers(found.memberIds())
-        .setSnapshot(found.snapshot())
+        .setSnapshot(found.saveDetails())
         .setLineage(lineage())
         .setSparseDigest(new RegistrySparseDigests(registry).of(found.asset()))
         .setRefusal(found.refusalBy(signatures.policy()))

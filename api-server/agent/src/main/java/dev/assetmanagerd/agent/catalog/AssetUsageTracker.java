@@ -14,8 +14,8 @@ import java.util.function.Predicate;
 
 /** Knows when assets were last used, and chooses those to forget. Not thread-safe. */
 final class AssetUsageTracker {
-  /** Keeps the agent's memory bounded. A snapshot is about four assets. */
-  private static final int MAX_SNAPSHOT_ASSETS = 40_000;
+  /** Keeps the agent's memory bounded. A save is about four assets. */
+  private static final int MAX_SAVE_ASSETS = 40_000;
 
   private final CatalogAssets assets;
   private final LongSupplier nanoTime;
@@ -54,14 +54,14 @@ final class AssetUsageTracker {
         .toList();
   }
 
-  /** The least recently used snapshots above the limit. */
+  /** The least recently used saves above the limit. */
   List<KnownAsset> excess(Predicate<Asset> isWanted) {
-    int extra = assets.snapshots().size() - MAX_SNAPSHOT_ASSETS;
+    int extra = assets.saves().size() - MAX_SAVE_ASSETS;
     if (extra <= 0) {
       return List.of();
     }
     long now = nanoTime.getAsLong();
-    return assets.snapshots().stream()
+    return assets.saves().stream()
         .filter(known -> !isWanted.test(known.getAsset()))
         .sorted(Comparator.comparingLong(known -> -age(known, now)))
         .limit(extra)
@@ -72,17 +72,17 @@ final class AssetUsageTracker {
     return nanos - usedNanos.getOrDefault(known.getAsset().getId(), nanos);
   }
 
-  /** A kernel or a template must not keep the snapshots of all VMs that were ever here. */
+  /** A kernel or a template must not keep the saves of all VMs that were ever here. */
   private boolean hasMembers(KnownAsset set, Set<String> here) {
     Collection<String> members = set.getMembersMap().values();
     return !set.getSnapshot().hasVm()
         ? members.stream().anyMatch(here::contains)
         : here.containsAll(members)
             || members.stream()
-                .anyMatch(id -> here.contains(id) && !assets.isShared(id) && isSnapshot(id));
+                .anyMatch(id -> here.contains(id) && !assets.isShared(id) && isOfSave(id));
   }
 
-  private boolean isSnapshot(String id) {
-    return Optional.ofNullable(assets.get(id)).filter(CatalogAssets::isSnapshot).isPresent();
+  private boolean isOfSave(String id) {
+    return Optional.ofNullable(assets.get(id)).filter(CatalogAssets::isOfSave).isPresent();
   }
 }

@@ -18,26 +18,26 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The assets of an {@link OfflineCatalog}, with indexes. A host may have thousands of snapshots, so
- * no change looks at all of them. Not thread-safe.
+ * The assets of an {@link OfflineCatalog}, with indexes. A host may have thousands of saves, so no
+ * change looks at all of them. Not thread-safe.
  */
 final class CatalogAssets {
   private final Map<String, KnownAsset> images = new TreeMap<>();
-  private final Map<String, KnownAsset> snapshots = new HashMap<>();
+  private final Map<String, KnownAsset> saves = new HashMap<>();
   private final Multiset<String> checksums = HashMultiset.create();
   private final ListMultimap<String, String> setsByMember =
       MultimapBuilder.hashKeys().arrayListValues(1).build();
   private final Map<String, Asset> lost = new TreeMap<>();
 
-  /** Whether it is a snapshot, or a file of one. All other assets count as images. */
-  static boolean isSnapshot(KnownAsset known) {
+  /** Whether it is a save, or a file of one. All other assets count as images. */
+  static boolean isOfSave(KnownAsset known) {
     return known.getAsset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
         || known.getSnapshot().hasVm()
         || !known.getSnapshot().getPublication().isEmpty();
   }
 
   @Nullable KnownAsset get(String id) {
-    return images.getOrDefault(id, snapshots.get(id));
+    return images.getOrDefault(id, saves.get(id));
   }
 
   /** Returns the asset that had its id. */
@@ -45,7 +45,7 @@ final class CatalogAssets {
   @Nullable KnownAsset put(KnownAsset known) {
     Asset asset = known.getAsset();
     KnownAsset replaced = remove(asset.getId());
-    (isSnapshot(known) ? snapshots : images).put(asset.getId(), known);
+    (isOfSave(known) ? saves : images).put(asset.getId(), known);
     checksums.add(asset.getChecksum());
     known.getMembersMap().values().forEach(member -> setsByMember.put(member, asset.getId()));
     if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
@@ -56,7 +56,7 @@ final class CatalogAssets {
 
   @CanIgnoreReturnValue
   @Nullable KnownAsset remove(String id) {
-    KnownAsset old = images.containsKey(id) ? images.remove(id) : snapshots.remove(id);
+    KnownAsset old = images.containsKey(id) ? images.remove(id) : saves.remove(id);
     if (old != null) {
       checksums.remove(old.getAsset().getChecksum());
       old.getMembersMap().values().forEach(member -> setsByMember.remove(member, id));
@@ -69,12 +69,12 @@ final class CatalogAssets {
     return images.values();
   }
 
-  Collection<KnownAsset> snapshots() {
-    return snapshots.values();
+  Collection<KnownAsset> saves() {
+    return saves.values();
   }
 
   Stream<KnownAsset> all() {
-    return Stream.concat(images().stream(), snapshots().stream());
+    return Stream.concat(images().stream(), saves().stream());
   }
 
   boolean hasContent(String checksum) {

@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The file with an agent's {@link OfflineCatalog}: a SHA-256, then an {@link AgentState}. Its time
  * of modification is the moment when the catalog was last up to date. Wall clocks jump, so the file
- * "contact" has the same moment by the time since the boot. The snapshots are in a {@link
- * CatalogSnapshotFile}. For one thread at a time.
+ * "contact" has the same moment by the time since the boot. The saves are in a {@link
+ * CatalogSavesFile}. For one thread at a time.
  */
 public final class CatalogStateFile {
   private static final Logger log = LoggerFactory.getLogger(CatalogStateFile.class);
@@ -32,11 +32,11 @@ public final class CatalogStateFile {
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final Path UPTIME = Path.of("/proc/uptime");
 
-  /** Each pause in the fleet brings a change, and most are of no concern here. */
+  /** Each save in the fleet changes the catalog, and most do not concern this host. */
   private static final Duration TOUCH_INTERVAL = Duration.ofMillis(500);
 
   private final Path file;
-  private final CatalogSnapshotFile snapshots;
+  private final CatalogSavesFile saves;
   private final String clusterId;
   private final Clock clock;
   private final Scheduler scheduler;
@@ -49,7 +49,7 @@ public final class CatalogStateFile {
   public CatalogStateFile(Path directory, String clusterId, Scheduler scheduler) {
     this.scheduler = scheduler;
     this.file = directory.resolve("state");
-    this.snapshots = new CatalogSnapshotFile(directory.resolve("state.snapshots"));
+    this.saves = new CatalogSavesFile(directory.resolve("state.snapshots"));
     this.clusterId = clusterId;
     this.clock = scheduler.clock();
   }
@@ -73,7 +73,7 @@ public final class CatalogStateFile {
       return Optional.of(
           state.toBuilder()
               .addAllAssets(
-                  state.getSnapshotLog() == 0 ? List.of() : snapshots.read(state.getSnapshotLog()))
+                  state.getSnapshotLog() == 0 ? List.of() : saves.read(state.getSnapshotLog()))
               .build());
     } catch (IOException e) {
       log.warn(
@@ -159,7 +159,7 @@ public final class CatalogStateFile {
       return;
     }
     try {
-      snapshots.save(catalog, logName);
+      saves.save(catalog, logName);
       if (version == savedVersion && problem == null && !nextTouch.isExpired()) {
         return;
       }

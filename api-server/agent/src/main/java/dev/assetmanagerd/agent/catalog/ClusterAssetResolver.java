@@ -85,7 +85,7 @@ public record ClusterAssetResolver(
         && guess.getMembersList().containsAll(members);
   }
 
-  /** The id of a snapshot may be used again, and a VM must never resume from an earlier one. */
+  /** The id of a save may be used again, and a VM must never resume from an earlier one. */
   private ReadResponseCache.Question<ResolveAssetsResponse> question(ResolveAssetsRequest request) {
     return new ReadResponseCache.Question<>(
         request,

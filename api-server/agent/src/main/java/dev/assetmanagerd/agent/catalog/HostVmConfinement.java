@@ -42,7 +42,7 @@ public final class HostVmConfinement {
     return hidesFrom(caller)
         && catalog
             .lastKnown(asset.getId())
-            .filter(known -> !CatalogAssets.isSnapshot(known))
+            .filter(known -> !CatalogAssets.isOfSave(known))
             .isEmpty()
         && !isOfTemplate(asset.getId());
   }
@@ -53,7 +53,7 @@ public final class HostVmConfinement {
         .lastKnown(assetId)
         .filter(
             known ->
-                known.getAsset().getChecksum().equals(checksum) && !CatalogAssets.isSnapshot(known))
+                known.getAsset().getChecksum().equals(checksum) && !CatalogAssets.isOfSave(known))
         .isEmpty();
   }
 
@@ -94,7 +94,7 @@ public final class HostVmConfinement {
         || catalog
             .lastKnown(assetId)
             .filter(known -> known.getAsset().getChecksum().equals(checksum))
-            .filter(known -> !CatalogAssets.isSnapshot(known) || isOfTemplate(assetId))
+            .filter(known -> !CatalogAssets.isOfSave(known) || isOfTemplate(assetId))
             .isPresent();
   }
 

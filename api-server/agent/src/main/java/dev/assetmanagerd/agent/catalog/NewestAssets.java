@@ -27,7 +27,7 @@ public final class NewestAssets {
 
   private final Map<String, Asset> images = boundedMap();
 
-  /** Each pause in the fleet adds one, which must not displace an image. */
+  /** Each save in the fleet adds an asset, which must not displace an image. */
   private final Map<String, Asset> sets = boundedMap();
 
   private volatile List<Asset> labelled = List.of();

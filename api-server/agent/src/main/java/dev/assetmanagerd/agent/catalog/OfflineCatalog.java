@@ -46,11 +46,11 @@ public final class OfflineCatalog {
   @GuardedBy("this")
   private final CatalogAssets assets = new CatalogAssets();
 
-  /** The ids of the snapshots whose last change is not saved yet. */
+  /** The ids of the saves whose last change is not on disk yet. */
   @GuardedBy("this")
   private final Set<String> unsaved = new HashSet<>();
 
-  /** The snapshots that have come, gone or been used since the last report, by checksum. */
+  /** The saves that have come, gone or been used since the last report, by checksum. */
   @GuardedBy("this")
   private final Map<String, Asset> unreported = new HashMap<>();
 
@@ -84,7 +84,7 @@ public final class OfflineCatalog {
   private OptionalLong contactNanos;
 
   private volatile Runnable learnedImage = () -> {};
-  private volatile Runnable learnedSnapshot = () -> {};
+  private volatile Runnable learnedSave = () -> {};
 
   /**
    * @param age how long ago the state was up to date; empty if that is unknown
@@ -122,11 +122,11 @@ public final class OfflineCatalog {
   /** Notes that an asset has come, gone, or become stale. */
   private synchronized void changed(KnownAsset known) {
     Asset asset = known.getAsset();
-    if (CatalogAssets.isSnapshot(known)) {
+    if (CatalogAssets.isOfSave(known)) {
       unsaved.add(asset.getId());
       unreported.put(asset.getChecksum(), asset);
     }
-    version += !CatalogAssets.isSnapshot(known) || isWanted(asset) ? 1 : 0;
+    version += !CatalogAssets.isOfSave(known) || isWanted(asset) ? 1 : 0;
   }
 
   /** Whether the host's plan may name an asset. */
@@ -152,9 +152,9 @@ public final class OfflineCatalog {
   }
 
   /** The listeners run when a call has brought something new. They must not block. */
-  public void onLearned(Runnable image, Runnable snapshot) {
+  public void onLearned(Runnable image, Runnable save) {
     learnedImage = image;
-    learnedSnapshot = snapshot;
+    learnedSave = save;
   }
 
   /** Read this before a call whose answer goes to {@link #learn}. */
@@ -174,14 +174,14 @@ public final class OfflineCatalog {
       ofImages = version != before;
     }
     if (news) {
-      (ofImages ? learnedImage : learnedSnapshot).run();
+      (ofImages ? learnedImage : learnedSave).run();
     }
   }
 
   private synchronized boolean learn(String reference, KnownAsset known, long changesBefore) {
     String id = known.getAsset().getId();
     uses.use(id);
-    if (CatalogAssets.isSnapshot(known)) {
+    if (CatalogAssets.isOfSave(known)) {
       unreported.put(
           known.getAsset().getChecksum(), known.getAsset()); // its files may be fetched now
     }
@@ -328,8 +328,8 @@ public final class OfflineCatalog {
       } else if (now != null && hasSameBytes(now, old)) {
         missing.remove(old); // the next prepare finds the bytes, and gets their metadata
       } else if (missing.isOfThisCluster(old)
-          && (CatalogAssets.isSnapshot(old) || !deleted.contains(checksum))) {
-        // Each save replaces a snapshot, and hardly any comes back.
+          && (CatalogAssets.isOfSave(old) || !deleted.contains(checksum))) {
+        // Each save replaces an earlier one, which hardly ever comes back.
         missing.remove(old);
         purged.add(checksum);
       }
@@ -377,7 +377,7 @@ public final class OfflineCatalog {
   }
 
   public synchronized void forgetErased(Predicate<KnownAsset> erased) {
-    assets.snapshots().stream().filter(erased).toList().forEach(this::forget);
+    assets.saves().stream().filter(erased).toList().forEach(this::forget);
     version += missing.all().removeIf(erased) ? 1 : 0;
   }
 
@@ -446,11 +446,11 @@ public final class OfflineCatalog {
   }
 
   /** With their files. */
-  public synchronized List<KnownAsset> snapshots() {
-    return List.copyOf(assets.snapshots());
+  public synchronized List<KnownAsset> saves() {
+    return List.copyOf(assets.saves());
   }
 
-  /** Returns the snapshots that have come, gone or been used since the last call. */
+  /** Returns the saves that have come, gone or been used since the last call. */
   public synchronized List<Asset> takeUnreported() {
     List<Asset> taken = List.copyOf(unreported.values());
     unreported.clear();
@@ -483,23 +483,23 @@ public final class OfflineCatalog {
     members = List.copyOf(addresses);
   }
 
-  /** Changes whenever {@link #state} does, or a snapshot that the host should hold. */
+  /** A counter that rises when {@link #state} changes, or a save that the host should cache. */
   public synchronized long version() {
     return version;
   }
 
-  /** Returns what to save of the snapshots: all, or the changes since the last call. */
-  synchronized SnapshotRecords.Builder takeSnapshots(boolean all) {
+  /** Returns the saves to write to disk: all, or those that have changed since the last call. */
+  synchronized SnapshotRecords.Builder takeSaves(boolean all) {
     SnapshotRecords.Builder records =
         SnapshotRecords.newBuilder().addAllIds(all ? List.of() : unsaved);
-    (all ? assets.snapshots().stream() : unsaved.stream().flatMap(id -> lastKnown(id).stream()))
-        .filter(known -> CatalogAssets.isSnapshot(known) && !isStale(known.getAsset()))
+    (all ? assets.saves().stream() : unsaved.stream().flatMap(id -> lastKnown(id).stream()))
+        .filter(known -> CatalogAssets.isOfSave(known) && !isStale(known.getAsset()))
         .forEach(records::addAssets);
     unsaved.clear();
     return records;
   }
 
-  /** What is worth saving, except for the snapshots. */
+  /** The state to write to disk, without the saves. */
   public synchronized AgentState state() {
     return AgentState.newBuilder()
         .addAllMembers(members)

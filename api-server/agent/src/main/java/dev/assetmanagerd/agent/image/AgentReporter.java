@@ -65,7 +65,7 @@ public final class AgentReporter implements AutoCloseable {
   private final NodeSelector nodes;
   private final OfflineCatalog catalog;
   private final HostImagePrefetcher images;
-  private final CachedSnapshotReports snapshots;
+  private final CachedSaveReports saves;
   private final Supplier<ReportRequest.Builder> status;
   private final Listener answers;
   private final String instance = UUID.randomUUID().toString();
@@ -84,10 +84,10 @@ public final class AgentReporter implements AutoCloseable {
       NodeSelector nodes,
       OfflineCatalog catalog,
       HostImagePrefetcher images,
-      CachedSnapshotReports snapshots,
+      CachedSaveReports saves,
       Supplier<ReportRequest.Builder> status,
       Listener answers) {
-    this.snapshots = snapshots;
+    this.saves = saves;
     this.answers = answers;
     this.nodes = nodes;
     this.catalog = catalog;
@@ -107,7 +107,7 @@ public final class AgentReporter implements AutoCloseable {
     waiting.cancel(false);
   }
 
-  /** Sends the next report within half a second. Many pauses then share one report. */
+  /** Sends the next report within half a second. Many saves then share one report. */
   public void wakeIfIdle() {
     if (idle) {
       waiting.cancel(false);
@@ -155,7 +155,7 @@ public final class AgentReporter implements AutoCloseable {
     ReportRequest.Builder request = status.get().addAllBegunOrderIds(begun);
     request.getAgentBuilder().setInstance(instance).setUptimeMillis(uptime.elapsed().toMillis());
     idle = false;
-    boolean busy = snapshots.addTo(request, node) || !busyUntil.isExpired();
+    boolean busy = saves.addTo(request, node) || !busyUntil.isExpired();
     for (Asset asset : Iterables.concat(images.kept(), catalog.images())) {
       if (request.getHoldingsCount() < HOLDINGS_MAX) {
         put(request, asset, images.prefetcher().holding(asset));
@@ -181,7 +181,7 @@ public final class AgentReporter implements AutoCloseable {
       call.cancel(false); // it was woken meanwhile
     }
     ReportResponse response = ClusterClient.await(call).message();
-    snapshots.answered(response, node);
+    saves.answered(response, node);
     take(response);
   }
 

@@ -430,9 +430,7 @@ public final class HostImagePrefetcher
     return digests.stream().filter(digest -> !known.containsKey(digest.hex())).toList();
   }
 
-  /**
-   * The snapshots of VMs give way to images and templates, and expanded files give way to packs.
-   */
+  /** The saves of VMs give way to images and templates, and expanded files give way to packs. */
   private Map<String, CachePriority> rank() {
     Map<String, CachePriority> worths = new HashMap<>();
     BiConsumer<String, CachePriority> atLeast =

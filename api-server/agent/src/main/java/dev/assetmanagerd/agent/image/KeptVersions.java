@@ -64,7 +64,7 @@ public final class KeptVersions {
 
   private void rememberKnownSaves() {
     List<KnownAsset> newest =
-        catalog.snapshots().stream()
+        catalog.saves().stream()
             .filter(known -> known.getSnapshot().hasVm())
             .collect(
                 Comparators.greatest(

@@ -29,7 +29,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** Answers the calls about snapshots that this agent has accepted. Thread-safe. */
+/** Answers the calls about saves that this agent has accepted. Thread-safe. */
 public record AcceptedSaveCalls(
     ClusterClient cluster, SaveCallHandler publisher, SaveJournal journal, UploadQueue uploads) {
   public DurableSaveWaiter waits() {
@@ -80,12 +80,12 @@ public record AcceptedSaveCalls(
     return DiscardSnapshotResponse.getDefaultInstance();
   }
 
-  /** Blocks. A pending snapshot would bring the VM back, so those go too. */
+  /** Blocks. A pending save would bring the VM back, so those go too. */
   public DeleteVmResponse deleteVm(DeleteVmRequest request, Metadata received) throws IOException {
     String name = FieldChecks.id("name", request.getName());
     var method = SetServiceGrpc.getDeleteVmMethod();
     List<Publication> pending = journal.pendingOf(name);
-    // The cluster goes first: if it is away or refuses, the VM keeps all its snapshots.
+    // The cluster goes first: if it is away or refuses, the VM keeps all its saves.
     var reply =
         ClusterClient.await(
             cluster.call(method, request, ClusterClient.passedOn(method, received)));

@@ -49,10 +49,9 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Adds this host's pending snapshots to the assets of the cluster, and records where sets are
- * placed.
+ * Adds this host's pending saves to the assets of the cluster, and records where sets are placed.
  *
- * @param seesPending false if a pending snapshot must not hide a stored one with its id
+ * @param seesPending false if a pending save must not hide a stored one with its id
  */
 public record PendingSaveAssetResolver(
     ClusterAssetResolver cluster,
@@ -200,7 +199,7 @@ public record PendingSaveAssetResolver(
     return leases;
   }
 
-  /** A pending snapshot is the newest, unless the cluster has one that it does not come from. */
+  /** A pending save is the newest, unless the cluster has one that it does not come from. */
   @Override
   public Newest newest(CallScope scope, String reference) {
     String vm = FieldChecks.vmOf(reference).orElseThrow();

@@ -218,8 +218,8 @@ record SaveAndReleaseWaiter(
   }
 
   /**
-   * Waits for the VM's pending snapshots from PublishSnapshot, which the cluster would reject after
-   * a claim.
+   * Waits for the VM's pending saves from PublishSnapshot, which the cluster would reject after a
+   * claim.
    */
   void awaitPublished(String name) {
     for (Publication entry : snapshots.journal().pendingOf(name)) {

@@ -65,7 +65,10 @@ final class VmFilePlacement {
     }
   }
 
-  /** The value of a HOST_UNFIT that says that only the memory does not fit. */
+  /**
+   * A metadata key of the error HOST_UNFIT. It is present if this host cannot resume the VM's
+   * memory, but could boot the VM from its disks.
+   */
   static final String BOOTABLE = "bootable";
 
   private final Shared host;
@@ -231,7 +234,7 @@ final class VmFilePlacement {
 
   private boolean isOnlyMemoryUnfit(AssetResolver.Found save, String vmm) {
     List<Variant> variants = save.content().manifest().getVariantsList();
-    SnapshotNote note = save.snapshot().getNote();
+    SnapshotNote note = save.saveDetails().getNote();
     HostProperties offered = host.preparation().host().withVmm(vmm);
     Set<String> unmet = offered.differences(variants.get(0)).keySet();
     return variants.stream().noneMatch(variant -> offered.differences(variant).isEmpty())
@@ -354,7 +357,7 @@ final class VmFilePlacement {
   private List<Disk> chooseDisks(AssetResolver.Found set, String vmm) {
     Variant variant = set.variant(host.preparation().host(), vmm, disksOnly);
     boolean resumes =
-        !disksOnly && !VmFileRole.vmmFiles(variant, set.snapshot().getNote()).isEmpty();
+        !disksOnly && !VmFileRole.vmmFiles(variant, set.saveDetails().getNote()).isEmpty();
     List<Disk> disks = new ArrayList<>();
     for (Disk disk : request.getDisksList()) {
       String name = ApiErrors.quoted(disk.getName());

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets a stopping agent upload its pending snapshots, because its host may not come back. It serves
+ * Lets a stopping agent upload its pending saves, because its host may not come back. It serves
  * meanwhile, so callers can still wait for their saves.
  *
  * @param runtimeDirectory from systemd. The unit's ExecStop puts a file there if the agent will

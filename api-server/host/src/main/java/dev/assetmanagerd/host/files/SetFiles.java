@@ -93,8 +93,8 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
   }
 
   /**
-   * Sets a damaged copy aside. The VM's next snapshot would take over a bad bit, and replace the
-   * good one.
+   * Quarantines a damaged copy. The VM's next save would take over a bad bit, and replace the good
+   * one.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
     LocalBlobs cache = files.cache().orElse(null);

@@ -289,11 +289,11 @@ final class AssetPlacer {
                     entry.asset().getId().equals(asset.getId())
                         && entry.asset().getChecksum().equals(asset.getChecksum()))
             .toList();
-    var snapshot = uses.get(0).named().snapshot();
-    return snapshot.hasVm()
+    var save = uses.get(0).named().saveDetails();
+    return save.hasVm()
         ? files
             .vmFilesInUse()
-            .hold(snapshot.getVm().getName(), () -> holdFor(call, uses, asset, timeout))
+            .hold(save.getVm().getName(), () -> holdFor(call, uses, asset, timeout))
         : holdFor(call, uses, asset, timeout);
   }
 
@@ -307,7 +307,7 @@ final class AssetPlacer {
     Found named = uses.get(0).named();
     SetFile file = uses.get(0).file();
     // The clones of a template share its expanded files. A VM's own disk is needed only once.
-    boolean once = named.snapshot().hasVm() && uses.size() == 1 && !file.getShared();
+    boolean once = named.saveDetails().hasVm() && uses.size() == 1 && !file.getShared();
     if (once && call.vacate().isPresent()) {
       Optional<LocalBlob> kept =
           new DiskReuse(files, placement).find(call.directory(), named, file, timeout);
@@ -322,11 +322,11 @@ final class AssetPlacer {
         new SetFiles(
             files,
             Optional.of(call.directory().path()),
-            files.lastVersions().find(named.snapshot(), file));
+            files.lastVersions().find(named.saveDetails(), file));
     stored.checkBeforeResume(file);
     if (file.hasPack()) {
       LocalBlob plain = stored.hold(file, checksum -> named.member(file, checksum), timeout, once);
-      files.lastVersions().remember(named.asset(), named.snapshot(), file);
+      files.lastVersions().remember(named.asset(), named.saveDetails(), file);
       return plain;
     }
     boolean signed =

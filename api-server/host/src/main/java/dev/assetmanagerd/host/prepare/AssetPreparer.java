@@ -297,7 +297,7 @@ public final class AssetPreparer {
 
   /**
    * @param keepEarly takes the caller's leases before the files appear, so that the directory can
-   *     still get another snapshot
+   *     still get another save
    */
   private PrepareAssetsResponse underLeases(Call call, boolean keepEarly) throws IOException {
     PrepareSpec spec = call.spec();

@@ -45,8 +45,8 @@ public interface AssetResolver {
    *     set, its manifest
    * @param refusal why the signature policy of the nodes refuses it; empty if it does not
    * @param members of a set. Offline, those of other variants may be missing
-   * @param snapshot empty for other assets
-   * @param pending of a snapshot that only this host has
+   * @param saveDetails empty if the asset is not a save
+   * @param pending the files of a save that only this host has
    */
   record Found(
       Asset asset,
@@ -54,7 +54,7 @@ public interface AssetResolver {
       Optional<PlacementSource> metadata,
       String refusal,
       List<Found> members,
-      SnapshotDetails snapshot,
+      SnapshotDetails saveDetails,
       Optional<Unstored> pending) {
 
     public Found(Asset asset, List<ByteString> signatures) {
@@ -85,7 +85,7 @@ public interface AssetResolver {
      */
     public Variant variant(HostProperties host, String vmm, boolean disksOnly) {
       Manifest all = content().manifest();
-      Manifest wanted = disksOnly ? VmFileRole.withoutMemory(all, snapshot.getNote()) : all;
+      Manifest wanted = disksOnly ? VmFileRole.withoutMemory(all, saveDetails.getNote()) : all;
       return host.withVmm(vmm).fitting(asset.getId(), wanted).get(0);
     }
 
@@ -111,7 +111,7 @@ public interface AssetResolver {
       }
       Sha256 name =
           pending
-              .map(snapshot -> Unstored.nameOf(snapshot.token(), file))
+              .map(save -> Unstored.nameOf(save.token(), file))
               .orElseGet(() -> SetFiles.nameOf(file));
       return asset.toBuilder().setChecksum(name.hex()).setSizeBytes(file.getSizeBytes()).build();
     }
@@ -146,7 +146,7 @@ public interface AssetResolver {
     }
   }
 
-  /** The files of a pending snapshot. They stay until the {@link Leases} are closed. */
+  /** The files of a pending save. They stay until the {@link Leases} are closed. */
   interface Unstored {
     static Sha256 nameOf(String token, SetFile file) {
       return Sha256.madeUp(token + file.getName());
@@ -173,8 +173,8 @@ public interface AssetResolver {
       List<PlacementItem> items) {}
 
   /**
-   * The token and the files of the pending snapshot that was placed in a directory, if it has
-   * become this set.
+   * The token and the files of the pending save that was placed in a directory, if it has become
+   * this set.
    */
   default Optional<Map.Entry<String, Variant>> placedWhilePending(Path directory, Asset set) {
     return Optional.empty();
@@ -198,12 +198,10 @@ public interface AssetResolver {
     return placed -> {};
   }
 
-  /**
-   * A snapshot, and the source that resolves its id. A pending one may have the id of a stored one.
-   */
+  /** A save, and the source that resolves its id. A pending one may have the id of a stored one. */
   record Newest(String id, AssetResolver source) {}
 
-  /** Returns the snapshot that vm:NAME stands for. */
+  /** Returns the save that vm:NAME stands for. */
   default Newest newest(CallScope scope, String reference) {
     return new Newest(resolve(scope, List.of(reference)).get(0).asset().getId(), this);
   }

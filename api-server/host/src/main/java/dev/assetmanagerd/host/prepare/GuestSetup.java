@@ -125,7 +125,7 @@ final class GuestSetup {
         !file.hasPack()
             && (type == AssetType.ASSET_TYPE_SET_FILE
                 || type == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
-    // An uploaded snapshot need not say which of its shared files is the memory.
+    // An uploaded save need not say which of its shared files is the memory.
     boolean mayBeMemory = entry.isMember() && file.getShared() && !Manifests.isInherited(file);
     if (entry.named().pending().isPresent() || !(mayBePack || mayBeMemory)) {
       return;
@@ -166,7 +166,7 @@ final class GuestSetup {
     SnapshotNote note =
         layout
             .chosen
-            .map(set -> set.getKey().snapshot().getNote())
+            .map(set -> set.getKey().saveDetails().getNote())
             .orElse(SnapshotNote.getDefaultInstance());
     if (note.hasUses()
         ? note.getUses().getMonitorCount() > 0

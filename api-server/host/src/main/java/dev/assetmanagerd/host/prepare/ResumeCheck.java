@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Tells the caller of a prepare what may keep a snapshot from resuming. */
+/** Tells the caller of a prepare what may keep a save from resuming. */
 final class ResumeCheck {
   private ResumeCheck() {}
 
@@ -44,9 +44,9 @@ final class ResumeCheck {
                         && !Manifests.isInherited(file)
                         && !file.getName().equals(VmSettingsFile.NAME))
             .toList();
-    SnapshotNote note = set.snapshot().getNote();
+    SnapshotNote note = set.saveDetails().getNote();
     List<Warning> warnings =
-        new ArrayList<>(WarningReason.SAVE_NOT_LATEST.ofAll(set.snapshot().getWarningsList()));
+        new ArrayList<>(WarningReason.SAVE_NOT_LATEST.ofAll(set.saveDetails().getWarningsList()));
     note.getDoubtsList()
         .forEach(
             doubt ->

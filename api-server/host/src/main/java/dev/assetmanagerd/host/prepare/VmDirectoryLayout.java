@@ -128,7 +128,7 @@ final class VmDirectoryLayout {
       }
     }
     spec.disks().forEach(this::addDisk);
-    if (spec.settings().isPresent()) { // they replace those of a snapshot
+    if (spec.settings().isPresent()) { // they replace those of a save
       entries.removeIf(
           entry -> entry.isMember() && entry.file().getName().equals(VmSettingsFile.NAME));
     }
@@ -228,7 +228,7 @@ final class VmDirectoryLayout {
     entries.set(at, new Entry(entry.named(), entry.asset(), file, entry.placedAs()));
   }
 
-  /** Lets the VM's snapshots inherit a file of its set. The placed manifest stays as it is. */
+  /** Lets the VM's saves inherit a file of its set. The placed manifest stays as it is. */
   void markInherited(String name) {
     Map.Entry<Found, Variant> set = chosen.orElseThrow();
     Variant.Builder variant = set.getValue().toBuilder();

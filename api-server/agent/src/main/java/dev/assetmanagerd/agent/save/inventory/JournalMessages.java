@@ -30,7 +30,7 @@ public final class JournalMessages {
             .setId(set.asset().getId())
             .addHistory(set.asset().getId())
             .addMarks(set.asset().getChecksum())
-            .setInfo(set.snapshot())
+            .setInfo(set.saveDetails())
             .addAllProofs(content.manifest().getProofsList());
     known.getVariantBuilder().putAllRequires(variant.getRequiresMap());
     variant

@@ -101,7 +101,7 @@ public record DiffParentFile(
     return diffsToCopy().stream().map(DiffCopy::ranges).reduce(changes, DiffRanges::union);
   }
 
-  /** Makes the links for a file of a new snapshot, and records their checksums. */
+  /** Makes the links for a file of a new save, and records their checksums. */
   public void linkInto(PendingSaveFiles files, String name) throws IOException {
     List<DiffChain.Step> chain =
         diffs.stream().filter(step -> linksDiffs && !step.copy().ranges().isEmpty()).toList();

@@ -24,7 +24,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 
-/** Gets the files of the durable sets that snapshots build on. Thread-safe; blocks. */
+/** Gets the files of the durable sets that saves build on. Thread-safe; blocks. */
 public record DurableSetFetcher(BlobCache cache, SetFiles stored, Duration fetchTimeout) {
   // Uploads must not wait long for space in the cache, because only they may be able to free it.
   private static final Duration SPACE_TIMEOUT = Duration.ofSeconds(1);

@@ -11,7 +11,7 @@ import java.util.List;
  * @param rangeBytesPerVm for the ranges of diffs, because a VM decides how many they have
  */
 record JournalCapacity(long rangeBytesPerVm) {
-  /** A snapshot names a limited number of ancestors, and one of them must be durable. */
+  /** A save names a limited number of ancestors, and one of them must be durable. */
   static final int MAX_PENDING_ANCESTORS = 256;
 
   private static final int MAX_PENDING = 4096;

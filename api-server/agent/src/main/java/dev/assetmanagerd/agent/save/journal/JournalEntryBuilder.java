@@ -149,7 +149,7 @@ public final class JournalEntryBuilder {
         : verdict.getUid();
   }
 
-  /** A snapshot without a VM passes on what its parent knows about its VM. */
+  /** A save without a VM passes on what its parent knows about its VM. */
   private static SnapshotDetails details(CreateSetRequest set, KnownSet parent, String uid) {
     SnapshotDetails.Builder details =
         set.hasVm()

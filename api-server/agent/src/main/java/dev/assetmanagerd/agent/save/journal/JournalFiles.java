@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the journal's entries on disk. A pending entry has a second copy beside its snapshot's
- * files, and either copy restores the other. The journal's lock guards all writes.
+ * Keeps the journal's entries on disk. A pending entry has a second copy beside its save's files,
+ * and either copy restores the other. The journal's lock guards all writes.
  */
 public final class JournalFiles {
   private static final Logger log = LoggerFactory.getLogger(JournalFiles.class);
@@ -58,8 +58,8 @@ public final class JournalFiles {
   }
 
   /**
-   * Reads all entries, and repairs their copies. It deletes only the files of snapshots that
-   * certainly have ended or were never accepted.
+   * Reads all entries, and repairs their copies. It deletes only the files of saves that certainly
+   * have ended or were never accepted.
    *
    * @param unknown gets all that no entry explains
    */
@@ -116,7 +116,7 @@ public final class JournalFiles {
   }
 
   private void restore(List<Publication> copies, Map<String, Publication> entries) {
-    // Snapshots that were accepted with another AGENT_DIR may have the numbers of this one.
+    // Saves that were accepted with another AGENT_DIR may have the numbers of this one.
     NavigableSet<Long> numbers = new TreeSet<>();
     entries.values().forEach(entry -> numbers.add(entry.getNumber()));
     boolean renumber = false;
@@ -154,7 +154,7 @@ public final class JournalFiles {
     }
   }
 
-  /** Makes the directory for a snapshot that is not accepted yet. */
+  /** Makes the directory for a save that is not accepted yet. */
   public Path begin(String token) throws IOException {
     ChecksummedFiles.createDirectory(filesRoot);
     Path directory = Files.createDirectory(directoryOf(token));

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the start has found of snapshots without a readable entry. It may be the only copy of a VM,
- * so it stays until somebody discards it. Thread-safe.
+ * What the start has found of saves without a readable entry. It may be the only copy of a VM, so
+ * it stays until somebody discards it. Thread-safe.
  */
 public final class OrphanedSaveFiles {
   private static final Logger log = LoggerFactory.getLogger(OrphanedSaveFiles.class);

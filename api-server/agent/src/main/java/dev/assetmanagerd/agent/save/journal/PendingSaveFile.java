@@ -31,9 +31,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One file of a pending snapshot. It gives out only the bytes that were accepted: a damaged parent
- * is fetched again, a damaged merge is repeated, and all other damage is DATA_LOSS. The caller
- * retains the files. Thread-safe.
+ * One file of a pending save. It gives out only the bytes that were accepted: a damaged parent is
+ * fetched again, a damaged merge is repeated, and all other damage is DATA_LOSS. The caller retains
+ * the files. Thread-safe.
  */
 public record PendingSaveFile(
     SaveJournal journal, Publication entry, PendingSaveFiles files, String name) {
@@ -221,7 +221,7 @@ public record PendingSaveFile(
         || !(checked ? hasDiffAndLinks(/* quickly= */ true) : hasDiffs(/* quickly= */ true))) {
       return Optional.empty();
     }
-    // Format level 7 has recorded none, and the later snapshot cannot ask its own parent for it.
+    // Format level 7 has recorded none, and the later save cannot ask its own parent for it.
     if (isLinkUntouched() && files.checksum(name, Form.LINK).isEmpty()) {
       Optional<Checksum> known = journal.saved().checksum(linkedSet(), name);
       files.expect(
@@ -341,7 +341,7 @@ public record PendingSaveFile(
   }
 
   private boolean hasParentsBytes(Path file) throws IOException {
-    // The link beneath a diff may be from an earlier snapshot than its parent.
+    // The link beneath a diff may be from an earlier save than its parent.
     Optional<Checksum> expected =
         files
             .checksum(name, Form.LINK)

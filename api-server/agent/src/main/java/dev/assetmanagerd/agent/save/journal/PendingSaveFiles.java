@@ -41,8 +41,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of a pending snapshot. They include hard links to all that it takes from its parent, so
- * it needs neither the cluster nor the rest of the cache. Thread-safe.
+ * The files of a pending save. They include hard links to all that it takes from its parent, so it
+ * needs neither the cluster nor the rest of the cache. Thread-safe.
  */
 public final class PendingSaveFiles {
   private static final Logger log = LoggerFactory.getLogger(PendingSaveFiles.class);
@@ -78,7 +78,7 @@ public final class PendingSaveFiles {
     REFERENCE
   }
 
-  /** Marks a directory whose snapshot is not accepted yet, or has ended. A start deletes it. */
+  /** Marks a directory whose save is not accepted yet, or has ended. A start deletes it. */
   private static final String DISPOSABLE = "disposable";
 
   private static final ImmutableSet<String> COUNTED =

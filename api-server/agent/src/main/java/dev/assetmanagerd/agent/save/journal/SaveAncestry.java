@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Determines the ancestry of snapshots. Ids can be reused, so it compares checksums and tokens. */
+/** Determines the ancestry of saves. Ids can be reused, so it compares checksums and tokens. */
 public record SaveAncestry(SaveJournal journal) {
   /** Names a set and those that it comes from, as {@code CreateSetRequest.ancestors} does. */
   public List<String> ancestry(KnownSet set) {
@@ -47,7 +47,7 @@ public record SaveAncestry(SaveJournal journal) {
     return set.getInfo().getVm().getName().equals(vm) ? set.getInfo().getRevision() : 0;
   }
 
-  /** Why a snapshot can never become its VM's newest: it has lost, or comes from one that has. */
+  /** Why a save can never become its VM's newest: the cluster has rejected it or an ancestor. */
   public Optional<String> lost(PublicationOrBuilder entry) {
     return entry.getContent().getMarksList().stream()
         .flatMap(mark -> journal.find(mark).stream())
@@ -60,7 +60,7 @@ public record SaveAncestry(SaveJournal journal) {
         .findFirst();
   }
 
-  /** Why a new snapshot is not expected to become its VM's newest. */
+  /** Why a new save is not expected to become its VM's newest. */
   Optional<String> conflict(PublicationOrBuilder entry, CheckSnapshotResponse verdict) {
     // Below format level 8, the cluster does not recognise a parent that is just being registered.
     boolean reliable = verdict.getRevision() != 0 || entry.getParent().getPublication().isEmpty();
@@ -84,7 +84,7 @@ public record SaveAncestry(SaveJournal journal) {
   }
 
   /**
-   * Returns the pending snapshot that will be a VM's newest.
+   * Returns the pending save that will be a VM's newest.
    *
    * @param stored the cluster's newest; empty if it has none, or is away
    */

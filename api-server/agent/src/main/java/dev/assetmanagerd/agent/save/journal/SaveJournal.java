@@ -40,7 +40,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The snapshots that this agent has accepted, with a file for each. An entry is pending until it is
+ * The saves that this agent has accepted, with a file for each. An entry is pending until it is
  * durable or discarded. It stays for a time after that, to answer calls that name its id or its
  * idempotency key. Thread-safe; only changes wait for the disk.
  */
@@ -161,7 +161,7 @@ public final class SaveJournal {
         .filter(entry -> entry != null && isPending(entry));
   }
 
-  /** Counts the snapshots that have ended since the start. */
+  /** Counts the saves that have ended since the start. */
   public long ends() {
     return ends.get();
   }
@@ -201,7 +201,7 @@ public final class SaveJournal {
         && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
   }
 
-  /** Empty once the snapshot has ended. */
+  /** Empty once the save has ended. */
   public Optional<PendingSaveFiles> files(Publication entry) {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
@@ -214,7 +214,7 @@ public final class SaveJournal {
         .orElse(set);
   }
 
-  /** The pending snapshots of a VM, the oldest first. */
+  /** The pending saves of a VM, the oldest first. */
   public List<Publication> pendingOf(String vm) {
     return unordered()
         .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
@@ -245,9 +245,7 @@ public final class SaveJournal {
     return names;
   }
 
-  /**
-   * Makes the directory for a new snapshot. The caller releases it unless {@link #accept} succeeds.
-   */
+  /** Makes the directory for a new save. The caller releases it unless {@link #accept} succeeds. */
   public PendingSaveFiles begin(String token, String id) throws IOException {
     requireCapacityFor(id);
     return new PendingSaveFiles(
@@ -267,7 +265,7 @@ public final class SaveJournal {
     return set.getMarksList().stream().filter(files::containsKey).count();
   }
 
-  /** Throws if too many snapshots that a new one would come from are pending. */
+  /** Throws if too many saves that a new one would come from are pending. */
   public void requireCapacityAfter(KnownSet parent) {
     CAPACITY.requireRoomAfter(
         parent.getMarksList().stream()
@@ -276,7 +274,7 @@ public final class SaveJournal {
             .toList());
   }
 
-  /** When this returns, the snapshot survives a power cut. */
+  /** When this returns, the save survives a power cut. */
   public Publication accept(Publication draft, PendingSaveFiles own) throws IOException {
     own.flush();
     failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);

@@ -36,7 +36,7 @@ public record SavedFileLocator(SaveJournal journal, DurableSetFetcher durableSet
    * Returns a set's file if this host has it. A paused VM waits, so nothing is hashed for a file
    * that the store has, too.
    *
-   * @param checked whether to read the file of a pending snapshot, for a caller that relies on its
+   * @param checked whether to read the file of a pending save, for a caller that relies on its
    *     bytes
    */
   public Optional<DiffParentFile> asParent(KnownSet set, String name, boolean checked)

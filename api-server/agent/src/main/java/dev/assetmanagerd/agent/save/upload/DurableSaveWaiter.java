@@ -28,8 +28,8 @@ import java.util.function.Predicate;
 /** Answers AwaitSnapshot. Thread-safe. */
 public record DurableSaveWaiter(ClusterClient cluster, SaveJournal journal, UploadQueue uploads) {
   /**
-   * Means this host's last publication of the id, whatever the cluster has under it. Does not
-   * block.
+   * Waits for this host's last save with the id, even if the cluster has another set with that id.
+   * Does not block.
    */
   public CompletableFuture<CreateSetResponse> await(CallScope scope, String given) {
     String id = FieldChecks.id("id", given);
@@ -61,8 +61,8 @@ public record DurableSaveWaiter(ClusterClient cluster, SaveJournal journal, Uplo
   }
 
   /**
-   * A restore may have lost a durable snapshot. One that a later snapshot of its VM has replaced
-   * still counts.
+   * A restore may have lost a durable save. One that a later save of its VM has replaced still
+   * counts.
    */
   private CompletableFuture<Asset> confirmed(Publication entry) {
     Asset set = entry.getDurable();

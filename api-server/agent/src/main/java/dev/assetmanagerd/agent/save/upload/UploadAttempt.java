@@ -54,7 +54,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One attempt to make a pending snapshot durable. For one thread. */
+/** One attempt to make a pending save durable. For one thread. */
 public final class UploadAttempt implements SavePacker.Target {
   private static final Logger log = LoggerFactory.getLogger(UploadAttempt.class);
 
@@ -66,7 +66,7 @@ public final class UploadAttempt implements SavePacker.Target {
   private final PendingSaveFiles files;
   private final KnownSet parent;
 
-  /** What the cluster has under the ids that the snapshot or its parent name. */
+  /** What the cluster has under the ids that the save or its parent name. */
   private final Map<String, Asset> existing = new HashMap<>();
 
   /** The digest that the node verified for each uploaded file, by file name. */
@@ -266,7 +266,7 @@ public final class UploadAttempt implements SavePacker.Target {
     }
   }
 
-  /** A first snapshot that was accepted in an outage belongs to the VM with which it conflicts. */
+  /** A first save that was accepted in an outage belongs to the VM with which it conflicts. */
   private void learnUid(Variant plan) throws IOException {
     if (entry.getSet().getClaim() == 0
         && entry.getSet().getSeenRevision() == 0
@@ -275,7 +275,7 @@ public final class UploadAttempt implements SavePacker.Target {
     }
   }
 
-  /** Finds this very snapshot, if an earlier attempt has stored it with other packs. */
+  /** Finds this very save, if an earlier attempt has stored it with other packs. */
   private Optional<Asset> storedEarlier() {
     return assets
         .cluster()
@@ -320,7 +320,12 @@ public final class UploadAttempt implements SavePacker.Target {
     try {
       for (SetFile file : stored.getVariant().getFilesList()) {
         adopt(file);
-        journal.durableSets().stored().files().lastVersions().remember(set, found.snapshot(), file);
+        journal
+            .durableSets()
+            .stored()
+            .files()
+            .lastVersions()
+            .remember(set, found.saveDetails(), file);
       }
     } catch (IOException e) {
       log.warn("save {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());

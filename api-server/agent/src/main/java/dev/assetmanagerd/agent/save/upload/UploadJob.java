@@ -75,8 +75,8 @@ final class UploadJob {
   }
 
   /**
-   * The saves of one VM become durable in order. Other snapshots wait only to get a base for their
-   * packs.
+   * The saves of one VM become durable in order. Saves without a VM wait only to get a base for
+   * their packs.
    */
   boolean waitsFor(UploadJob other) {
     if (other.accepted.getNumber() >= accepted.getNumber() || other.state == State.ENDED) {

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Uploads the pending snapshots of the journal, and never gives one up. Thread-safe. */
+/** Uploads the pending saves of the journal, and never gives one up. Thread-safe. */
 public final class UploadQueue implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(UploadQueue.class);
 
@@ -319,7 +319,7 @@ public final class UploadQueue implements AutoCloseable {
     };
   }
 
-  /** Ends when the snapshot is durable, discarded, or refused once more. */
+  /** Ends when the save is durable, discarded, or refused once more. */
   public synchronized CompletableFuture<Asset> outcome(Publication entry) {
     wake();
     UploadJob job = jobs.get(entry.getNumber());
@@ -341,7 +341,7 @@ public final class UploadQueue implements AutoCloseable {
         Map.of("save_id", entry.getSet().getId()));
   }
 
-  /** Why a snapshot is not durable yet; empty if nothing has failed. */
+  /** Why a save is not durable yet; empty if nothing has failed. */
   public synchronized String problem(Publication entry) {
     UploadJob job = jobs.get(entry.getNumber());
     return job == null
@@ -352,13 +352,13 @@ public final class UploadQueue implements AutoCloseable {
             .orElse(job.problem);
   }
 
-  /** Why somebody has to act for a snapshot; empty if nobody has. */
+  /** Why the upload of a save needs an operator; empty if it does not. */
   public synchronized String refusal(Publication entry) {
     UploadJob job = jobs.get(entry.getNumber());
     return job != null && job.obstacle != Obstacle.NONE ? job.problem : "";
   }
 
-  /** The ids of the snapshots that the cluster refuses. */
+  /** The ids of the saves that the cluster refuses. */
   public synchronized List<String> refused() {
     return jobs.values().stream()
         .filter(job -> job.obstacle == Obstacle.REFUSED)
@@ -366,7 +366,7 @@ public final class UploadQueue implements AutoCloseable {
         .toList();
   }
 
-  /** Stops the upload, and deletes the snapshot. Returns false if it has become durable. */
+  /** Stops the upload, and deletes the save. Returns false if it has become durable. */
   public boolean discard(Publication entry) throws IOException {
     UploadJob job = stopForDiscard(entry);
     if (job != null) {
@@ -403,7 +403,7 @@ public final class UploadQueue implements AutoCloseable {
     return job;
   }
 
-  /** Whether waiting may make a snapshot durable. */
+  /** Whether waiting may make a save durable. */
   public synchronized boolean isBusy() {
     wake();
     return assets.cluster().nodes().outage().isEmpty()

@@ -21,11 +21,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Tells a node which snapshots this host has. They are too many for each report, so most reports
- * have only the changes. For one thread.
+ * Tells a node which saves this host has. They are too many for each report, so most reports have
+ * only the changes. For one thread.
  */
-public final class CachedSnapshotReports {
-  /** The fetch of a snapshot's files begins within this time, if it does at all. */
+public final class CachedSaveReports {
+  /** The fetch of a save's files begins within this time, if it does at all. */
   private static final Duration WATCHED = Duration.ofSeconds(5);
 
   /**
@@ -56,7 +56,7 @@ public final class CachedSnapshotReports {
   private long losses;
   private Deadline nextList = Deadlines.after(Duration.ZERO);
 
-  public CachedSnapshotReports(OfflineCatalog catalog, Prefetcher prefetcher, BlobCache cache) {
+  public CachedSaveReports(OfflineCatalog catalog, Prefetcher prefetcher, BlobCache cache) {
     this.catalog = catalog;
     this.prefetcher = prefetcher;
     this.cache = cache;
@@ -103,7 +103,7 @@ public final class CachedSnapshotReports {
 
   private void listAll(SnapshotHoldings.Builder holdings) {
     losses = cache.losses();
-    List<KnownAsset> all = catalog.snapshots();
+    List<KnownAsset> all = catalog.saves();
     for (KnownAsset known : all) {
       String checksum = known.getAsset().getChecksum();
       Set<String> files =

@@ -18,11 +18,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The file with the snapshots of an {@link OfflineCatalog}. Changes are appended, so a pause writes
- * only its own. Each record has its length, the complement of that, a SHA-256 and {@link
+ * The file with the saves of an {@link OfflineCatalog}. Changes are appended, so a new save does
+ * not rewrite the others. Each record has its length, the complement of that, a SHA-256 and {@link
  * SnapshotRecords}. For one thread at a time.
  */
-final class CatalogSnapshotFile {
+final class CatalogSavesFile {
   private static final int HEAD_BYTES = 2 * Integer.BYTES;
   private static final int MIN_GROWTH_BYTES = 1 << 20;
   private static final int ASSETS_PER_RECORD = 256;
@@ -32,7 +32,7 @@ final class CatalogSnapshotFile {
   /** At this size the file is written anew. It is 0 while the file may lack changes. */
   private long maxBytes;
 
-  CatalogSnapshotFile(Path file) {
+  CatalogSavesFile(Path file) {
     this.file = file;
   }
 
@@ -69,7 +69,7 @@ final class CatalogSnapshotFile {
     long size = file.toFile().length();
     maxBytes = 0;
     if (size == 0 || size >= limit) {
-      List<KnownAsset> all = catalog.takeSnapshots(true).getAssetsList();
+      List<KnownAsset> all = catalog.takeSaves(true).getAssetsList();
       DurableFiles.replace(
           file,
           temporary -> {
@@ -82,7 +82,7 @@ final class CatalogSnapshotFile {
           });
       limit = 2 * Files.size(file) + MIN_GROWTH_BYTES;
     } else {
-      SnapshotRecords.Builder changes = catalog.takeSnapshots(false);
+      SnapshotRecords.Builder changes = catalog.takeSaves(false);
       if (changes.getIdsCount() > 0) {
         DurableFiles.syncFile(Files.write(file, encode(changes, name), StandardOpenOption.APPEND));
       }
