@@ -1,8 +1,8 @@
 package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.IncomingBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseAppender;
 import java.io.IOException;
@@ -42,7 +42,7 @@ final class ReadThroughCacheWriter implements ByteSink, AutoCloseable {
    *
    * @param sizeBytes the expected size
    */
-  static ReadThroughCacheWriter into(LocalBlobs cache, long sizeBytes) {
+  static ReadThroughCacheWriter into(BlobCache cache, long sizeBytes) {
     Optional<IncomingBlob> blob = Optional.empty();
     try {
       blob = cache.incoming(sizeBytes);

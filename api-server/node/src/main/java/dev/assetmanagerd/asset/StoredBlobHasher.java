@@ -13,7 +13,7 @@ import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.stream.StreamDigester;
 import io.grpc.Deadline;
@@ -74,7 +74,7 @@ public final class StoredBlobHasher {
     }
   }
 
-  private final Optional<LocalBlobs> cache;
+  private final Optional<BlobCache> cache;
   private final Duration timeout;
   private final ExecutorService threads = Threads.pool("asset-digest-%d", MAX_READING);
   private final ConcurrentMap<Version, CompletableFuture<Sha256>> reading =
@@ -95,7 +95,7 @@ public final class StoredBlobHasher {
    * @param cache the cache of this host; empty if there is none
    * @param timeout how long reading one blob may take
    */
-  public StoredBlobHasher(Optional<LocalBlobs> cache, Duration timeout) {
+  public StoredBlobHasher(Optional<BlobCache> cache, Duration timeout) {
     this.cache = cache;
     this.timeout = timeout;
   }

@@ -10,7 +10,7 @@ import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,7 +31,7 @@ public final class NodeRevocationsAndErasures {
   private final RegistryAccess registry;
   private final StoreOwnership ownership;
   private final RevokedCertificates revoked;
-  private final Optional<LocalBlobs> cache;
+  private final Optional<BlobCache> cache;
   private final Runnable tellAgents;
 
   /**
@@ -48,7 +48,7 @@ public final class NodeRevocationsAndErasures {
       RegistryAccess registry,
       StoreOwnership ownership,
       RevokedCertificates revoked,
-      Optional<LocalBlobs> cache,
+      Optional<BlobCache> cache,
       Runnable tellAgents) {
     this.registry = registry;
     this.ownership = ownership;
@@ -63,7 +63,7 @@ public final class NodeRevocationsAndErasures {
       NodeContext node,
       StoreOwnership ownership,
       RevokedCertificates revoked,
-      Optional<LocalBlobs> cache,
+      Optional<BlobCache> cache,
       Runnable tellAgents) {
     NodeRevocationsAndErasures orders =
         new NodeRevocationsAndErasures(node.registry(), ownership, revoked, cache, tellAgents);

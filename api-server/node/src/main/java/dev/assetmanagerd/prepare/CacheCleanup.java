@@ -6,8 +6,8 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.EvictionAdvisor;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.place.ReadyCopies;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,7 +45,7 @@ public final class CacheCleanup implements EvictionAdvisor, AutoCloseable {
    * @param copies empty if none are made
    */
   public CacheCleanup(
-      Optional<LocalBlobs> cache,
+      Optional<BlobCache> cache,
       Optional<ReadyCopies> copies,
       RegistryAccess registry,
       Scheduler scheduler) {
@@ -68,7 +68,7 @@ public final class CacheCleanup implements EvictionAdvisor, AutoCloseable {
     return copies.isPresent() && copies.get().deleteOnDiskOf(directory);
   }
 
-  private void deletePurged(LocalBlobs cache) {
+  private void deletePurged(BlobCache cache) {
     try {
       List<Sha256> idle = cache.idle(GRACE);
       List<Sha256> suspects =

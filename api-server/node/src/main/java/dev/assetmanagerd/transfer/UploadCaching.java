@@ -3,7 +3,7 @@ package dev.assetmanagerd.transfer;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.storage.blob.SpooledFile;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * it back. It takes only free space, because nobody has asked for it yet. If it becomes no asset,
  * the cache's clean-up deletes it.
  */
-record UploadCaching(Optional<LocalBlobs> cache, AssetSettings settings)
+record UploadCaching(Optional<BlobCache> cache, AssetSettings settings)
     implements Consumer<SpooledFile> {
   private static final Logger log = LoggerFactory.getLogger(UploadCaching.class);
 

@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -43,14 +44,14 @@ import org.slf4j.LoggerFactory;
  * reserved before a fetch begins, and {@link CacheEvictionPolicy} evicts files for it, except those
  * that are held or pinned. Files are kept across restarts. A file that has changed since it was
  * verified is verified again before anybody gets it, and quarantined if it is damaged. Reflinks
- * share blocks, so after any damage that holds for all files.
+ * share blocks, so after any damage all files are verified again.
  *
  * <p>Evicting a file removes only the cache's name for it. Hard links in VMs' directories stay, and
  * use disk space until they are deleted.
  *
  * <p>Thread-safe; blocks for I/O.
  */
-public final class BlobCache implements LocalBlobs, AutoCloseable {
+public final class BlobCache implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(BlobCache.class);
   private static final Duration KEEPING_INTERVAL = Duration.ofSeconds(10);
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
@@ -116,7 +117,18 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  @Override
+  /**
+   * Returns the blob as a local file, and fetches it if necessary. The file has exactly the bytes
+   * of the digest, must not be written to, and stays until the result is closed.
+   *
+   * @param wanted the blob and its sources
+   * @param timeout how long this caller waits; the fetch itself continues afterwards
+   * @param givenUp whether this caller has stopped waiting; asked several times a second
+   * @throws java.nio.file.NoSuchFileException if no source has it
+   * @throws WrongBytesException if all sources that have it have wrong bytes
+   * @throws java.io.InterruptedIOException if the timeout is over
+   * @throws java.util.concurrent.CancellationException if {@code givenUp} returns true
+   */
   public LocalBlob hold(BlobFetchRequest wanted, Duration timeout, BooleanSupplier givenUp)
       throws IOException {
     Optional<CacheEntry> hit = contents.holdVerified(wanted.digest(), wanted.sparseDigest());
@@ -132,7 +144,19 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return checked(fetched, wanted.sizeBytes());
   }
 
-  @Override
+  /**
+   * Like {@link #hold(BlobFetchRequest, Duration, BooleanSupplier)}, for callers that never give up
+   * early.
+   */
+  public LocalBlob hold(BlobFetchRequest wanted, Duration timeout) throws IOException {
+    return hold(wanted, timeout, () -> false);
+  }
+
+  /**
+   * Returns the blob only if it is already on this host. Verifies it first if that is due.
+   *
+   * @throws WrongBytesException if the blob has another size
+   */
   public Optional<LocalBlob> holdCached(Sha256 digest, long sizeBytes) throws IOException {
     Optional<CacheEntry> hit = verifier.holdVerified(digest);
     if (hit.isEmpty()) {
@@ -215,7 +239,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  @Override
+  /** Opens the block index of a blob that is here or is being fetched, if there is one. */
   public Optional<ReadableByteChannel> openIndex(Sha256 digest) throws IOException {
     try {
       return Optional.of(FileChannel.open(new BlockIndexFiles(files).path(digest)));
@@ -224,17 +248,23 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  @Override
+  /** Returns how many bytes a running fetch has transferred, skipped and reused so far. */
   public Optional<TransferByteCounts> fetchCounts(Sha256 digest) {
     return flights.of(digest).map(flight -> flight.counts);
   }
 
-  @Override
+  /**
+   * Whether the blob is recorded as being on this host. Does no I/O, and does not update its time
+   * of last use.
+   */
   public boolean has(Sha256 digest) {
     return contents.peek(digest).isPresent();
   }
 
-  @Override
+  /**
+   * Returns the file of a blob if it is on the disk. Does not protect it from eviction or update
+   * its time of last use.
+   */
   public Optional<Path> peek(Sha256 digest) {
     Optional<CacheEntry> entry = contents.peek(digest);
     Path file = files.path(digest);
@@ -245,28 +275,43 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return entry.map(there -> file);
   }
 
-  @Override
+  /** Whether the file of a blob is here and hidden from other users, as the files of saves are. */
+  public boolean isSecret(Sha256 digest) {
+    try {
+      Optional<Path> file = peek(digest);
+      return file.isPresent()
+          && !Files.getPosixFilePermissions(file.get()).contains(PosixFilePermission.OTHERS_READ);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Returns the blobs that nobody holds, and that nobody has used for this long. */
   public List<Sha256> idle(Duration time) {
     return contents.idle(time);
   }
 
-  @Override
+  /** Deletes the file of a blob, unless somebody holds it. */
   public void evict(Sha256 digest) {
     contents.peek(digest).ifPresent(entry -> contents.evict(entry, new HashSet<>()));
   }
 
-  @Override
+  /**
+   * Deletes the files of these blobs, and all quarantined files. Returns false if one of the blobs
+   * remains, because it is in use.
+   */
   public boolean erase(Collection<Sha256> digests) {
     space.clearQuarantine();
-    return LocalBlobs.super.erase(digests);
+    digests.forEach(this::evict);
+    return digests.stream().noneMatch(this::has);
   }
 
-  @Override
+  /** Sets the policy that decides which files are deleted first when space is needed. */
   public void useSpares(EvictionAdvisor spares) {
     space.useSpares(spares);
   }
 
-  @Override
+  /** How many bytes of a blob have arrived; empty if it is not being fetched. */
   public OptionalLong arrivedBytes(Sha256 digest) {
     Optional<InFlightFetch> fetch = flights.of(digest);
     return fetch.isEmpty()
@@ -274,7 +319,12 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
         : OptionalLong.of(fetch.map(flight -> flight.partial).map(PartialBlob::arrived).orElse(0L));
   }
 
-  @Override
+  /**
+   * Reserves space for a blob whose bytes the caller already has.
+   *
+   * @param sizeBytes size of the blob
+   * @return empty if there is no space
+   */
   public Optional<IncomingBlob> incoming(long sizeBytes) throws IOException {
     ReservedCacheSpace reservation = new ReservedCacheSpace(null, sizeBytes);
     try {
@@ -292,7 +342,10 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  @Override
+  /**
+   * Adds an upload and its block index as hard links, if that evicts nothing. The file becomes
+   * readable by all users.
+   */
   public void offer(SpooledFile upload) throws IOException {
     ReservedCacheSpace reservation =
         new ReservedCacheSpace(null, CacheFiles.usedBytes(upload.path()));
@@ -301,7 +354,7 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     }
   }
 
-  @Override
+  /** Returns a new, empty space reservation. */
   public CacheReservations reservations() {
     return new CacheReservations(files, contents, space, this::held);
   }
@@ -311,28 +364,40 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
     return contents.digests();
   }
 
-  @Override
+  /**
+   * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and
+   * fetched again when it is next needed.
+   *
+   * @return false if it was damaged; true if it is intact or not on this host
+   */
   public boolean verify(Sha256 digest) throws IOException {
-    Optional<CacheEntry> there = contents.hold(digest, true);
-    if (there.isEmpty()) {
-      return true;
-    }
-    try {
-      return verifier.verify(there.get(), bytes -> {}) != Recheck.WRONG;
-    } finally {
-      contents.release(there.get());
-    }
+    return check(digest, entry -> verifier.verify(entry, bytes -> {}) != Recheck.WRONG);
   }
 
-  @Override
+  /** Like {@link #verify}, but compares only the file's CRC if that is known. */
+  public boolean verifyQuickly(Sha256 digest) throws IOException {
+    return check(digest, verifier::isRight);
+  }
+
+  /**
+   * Runs a quick check before a VM uses a file. Like {@link #verifyQuickly}, but skips a large file
+   * that was checked recently.
+   */
   public void quickCheck(Sha256 digest) throws IOException {
-    Optional<CacheEntry> there = contents.hold(digest, true);
-    if (there.isPresent()) {
-      try {
-        verifier.quickCheck(there.get());
-      } finally {
-        contents.release(there.get());
-      }
+    var unused = check(digest, verifier::quickCheck);
+  }
+
+  private interface Check {
+    boolean passes(CacheEntry entry) throws IOException;
+  }
+
+  /** Holds a file during a check, so that it is not evicted. An absent file passes. */
+  private boolean check(Sha256 digest, Check check) throws IOException {
+    Optional<CacheEntry> held = contents.hold(digest, true);
+    try {
+      return held.isEmpty() || check.passes(held.get());
+    } finally {
+      held.ifPresent(contents::release);
     }
   }
 
@@ -344,16 +409,6 @@ public final class BlobCache implements LocalBlobs, AutoCloseable {
   /** Counts the damaged files since the start. When it rises, earlier verifications are void. */
   public int damagedFiles() {
     return contents.damagedFiles();
-  }
-
-  @Override
-  public boolean verifyQuickly(Sha256 digest) throws IOException {
-    Optional<CacheEntry> there = contents.hold(digest, true);
-    try {
-      return there.isEmpty() || verifier.isRight(there.get());
-    } finally {
-      there.ifPresent(contents::release);
-    }
   }
 
   /**

@@ -103,17 +103,19 @@ final class CacheVerifier {
     }
   }
 
-  /** Runs a quick check, unless the file had one recently. See {@link LocalBlobs#quickCheck}. */
-  void quickCheck(CacheEntry entry) throws IOException {
+  /** Runs a quick check, unless the file had one recently. See {@link BlobCache#quickCheck}. */
+  boolean quickCheck(CacheEntry entry) throws IOException {
     synchronized (entry) {
       if (System.nanoTime() - entry.nextQuickCheckNanos < 0) {
-        return;
+        return true;
       }
-      if (isRight(entry)) {
+      boolean right = isRight(entry);
+      if (right) {
         entry.nextQuickCheckNanos =
             System.nanoTime()
                 + TimeUnit.SECONDS.toNanos(entry.usedBytes / QUICK_CHECK_BYTES_PER_SECOND);
       }
+      return right;
     }
   }
 

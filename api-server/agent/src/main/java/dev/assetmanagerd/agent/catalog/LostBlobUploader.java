@@ -23,8 +23,8 @@ import dev.assetmanagerd.set.v1.GetSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.ByteSink;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.index.TransferByteCounts;
@@ -66,7 +66,7 @@ public final class LostBlobUploader {
 
   private final ClusterClient cluster;
   private final OfflineCatalog catalog;
-  private final LocalBlobs cache;
+  private final BlobCache cache;
   private final Scheduler scheduler;
   private final Striped<Lock> sending = Striped.lazyWeakLock(1024);
 
@@ -74,7 +74,7 @@ public final class LostBlobUploader {
   private final Map<String, Retry> retries = new HashMap<>();
 
   public LostBlobUploader(
-      ClusterClient cluster, OfflineCatalog catalog, LocalBlobs cache, Scheduler scheduler) {
+      ClusterClient cluster, OfflineCatalog catalog, BlobCache cache, Scheduler scheduler) {
     this.scheduler = scheduler;
     this.cluster = cluster;
     this.catalog = catalog;

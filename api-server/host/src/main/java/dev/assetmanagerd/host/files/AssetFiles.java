@@ -10,10 +10,10 @@ import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.BlobSource;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.index.BlockIndex;
 import dev.assetmanagerd.storage.index.TransferByteCounts;
@@ -94,7 +94,7 @@ public final class AssetFiles {
 
   /** For an agent, which keeps the bytes of all backends in its cache. */
   public AssetFiles(
-      LocalBlobs cache,
+      BlobCache cache,
       Function<Asset, List<BlobSource>> remote,
       Function<Asset, List<String>> versions,
       SparseDigests digests,
@@ -159,7 +159,7 @@ public final class AssetFiles {
   private LocalBlob hold(
       Asset asset, Duration timeout, UnaryOperator<List<BlobSource>> sources, boolean signed)
       throws IOException {
-    Optional<LocalBlobs> cache = cacheFor(asset);
+    Optional<BlobCache> cache = cacheFor(asset);
     try {
       return cache.isPresent()
           ? fromCache(cache.get(), asset, timeout, sources.apply(sourcesOf(asset)), signed)
@@ -203,7 +203,7 @@ public final class AssetFiles {
     return sources;
   }
 
-  public Optional<LocalBlobs> cache() {
+  public Optional<BlobCache> cache() {
     return copies.cache();
   }
 
@@ -276,7 +276,7 @@ public final class AssetFiles {
    */
   public boolean recheck(Asset asset, LocalBlob file, Duration timeout) throws IOException {
     Sha256 digest = new Sha256(asset.getChecksum());
-    Optional<LocalBlobs> cache = cacheFor(asset);
+    Optional<BlobCache> cache = cacheFor(asset);
     if (cache.isPresent()) {
       return cache.get().verify(digest);
     }
@@ -305,7 +305,7 @@ public final class AssetFiles {
 
   /** Returns the asset's file if this host has it. It is not held, and nothing is fetched. */
   public Optional<Path> peek(Asset asset) throws IOException {
-    Optional<LocalBlobs> cache = cacheFor(asset);
+    Optional<BlobCache> cache = cacheFor(asset);
     if (cache.isPresent()) {
       return cache.get().peek(new Sha256(asset.getChecksum()));
     }
@@ -367,7 +367,7 @@ public final class AssetFiles {
 
   /** Returns the file if it is in the cache. Fetches nothing. */
   public Optional<LocalBlob> cached(Asset asset) throws IOException {
-    Optional<LocalBlobs> cache = cacheFor(asset);
+    Optional<BlobCache> cache = cacheFor(asset);
     return cache.isEmpty() || asset.getChecksum().isEmpty()
         ? Optional.empty()
         : cache.get().holdCached(new Sha256(asset.getChecksum()), asset.getSizeBytes());
@@ -391,14 +391,14 @@ public final class AssetFiles {
     return store;
   }
 
-  private Optional<LocalBlobs> cacheFor(Asset asset) {
+  private Optional<BlobCache> cacheFor(Asset asset) {
     return asset.getBackend() == StorageBackend.STORAGE_BACKEND_LOCAL && remote == null
         ? Optional.empty()
         : copies.cache();
   }
 
   private LocalBlob fromCache(
-      LocalBlobs cache, Asset asset, Duration timeout, List<BlobSource> sources, boolean signed)
+      BlobCache cache, Asset asset, Duration timeout, List<BlobSource> sources, boolean signed)
       throws IOException {
     Sha256 digest = new Sha256(asset.getChecksum());
 

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.FileVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,11 +17,11 @@ import java.util.Optional;
  * check and the use. For one thread.
  */
 public final class BlobsInUse implements AutoCloseable {
-  private final LocalBlobs cache;
+  private final BlobCache cache;
   private final List<LocalBlob> blobs = new ArrayList<>();
   private final Map<Sha256, FileVersion> versions = new HashMap<>();
 
-  public BlobsInUse(LocalBlobs cache) {
+  public BlobsInUse(BlobCache cache) {
     this.cache = cache;
   }
 

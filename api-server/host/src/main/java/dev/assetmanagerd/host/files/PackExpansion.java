@@ -16,9 +16,9 @@ import dev.assetmanagerd.packing.PageHashTable;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import io.grpc.Context;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -63,7 +63,7 @@ final class PackExpansion implements AutoCloseable {
   /** From the top down. */
   private final List<Path> members = new ArrayList<>();
 
-  PackExpansion(SetFiles stored, LocalBlobs cache, CacheReservations reservations, SetFile file) {
+  PackExpansion(SetFiles stored, BlobCache cache, CacheReservations reservations, SetFile file) {
     this.stored = stored;
     this.tables = new PageHashTableCache(cache, stored.files().packs());
     this.threads = stored.files().packs().threads;

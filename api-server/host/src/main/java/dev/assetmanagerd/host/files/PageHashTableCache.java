@@ -9,9 +9,9 @@ import dev.assetmanagerd.packing.PageHashTable;
 import dev.assetmanagerd.packing.UnflushedFile;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.cache.WrongBytesException;
 import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.IOException;
@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.concurrent.locks.Lock;
 
 /** Keeps the {@link PageHashTable}s of files in the cache, as secret blobs. Thread-safe; blocks. */
-public record PageHashTableCache(LocalBlobs cache, PackResources packs) {
+public record PageHashTableCache(BlobCache cache, PackResources packs) {
   /** A table that stays until this is closed. */
   public record Held(PageHashTable table, LocalBlob blob) implements AutoCloseable {
     @Override

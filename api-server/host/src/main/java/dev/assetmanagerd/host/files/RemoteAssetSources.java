@@ -3,8 +3,8 @@ package dev.assetmanagerd.host.files;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobSource;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,7 +19,7 @@ import java.util.function.Function;
  * @param peers returns other nodes that may have a blob; they are asked before the store
  */
 public record RemoteAssetSources(
-    Optional<LocalBlobs> cache,
+    Optional<BlobCache> cache,
     Map<StorageBackend, BlobReader> others,
     Function<Sha256, List<BlobSource>> peers) {
   public RemoteAssetSources {

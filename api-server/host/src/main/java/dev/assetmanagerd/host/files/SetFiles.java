@@ -10,10 +10,10 @@ import dev.assetmanagerd.packing.PageHashTable;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.stream.ContentDigests;
 import java.io.IOException;
@@ -82,8 +82,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
 
   /** Whether the cache's file system has reflinks. */
   public boolean canClone() {
-    try (CacheReservations reservations =
-        files.cache().map(LocalBlobs::reservations).orElse(null)) {
+    try (CacheReservations reservations = files.cache().map(BlobCache::reservations).orElse(null)) {
       return reservations != null && reservations.canClone();
     }
   }
@@ -97,7 +96,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
    * one.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
-    LocalBlobs cache = files.cache().orElse(null);
+    BlobCache cache = files.cache().orElse(null);
     if (cache != null && !file.getChecksum().isEmpty() && file.getSecret() && !staysUnread(file)) {
       cache.quickCheck(new Sha256(plainName(file)));
     }
@@ -108,8 +107,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
     if (!Manifests.isLayered(file) || !files.packs().sizes.isLarge(file.getPack().getDataBytes())) {
       return false;
     }
-    try (CacheReservations reservations =
-        files.cache().map(LocalBlobs::reservations).orElse(null)) {
+    try (CacheReservations reservations = files.cache().map(BlobCache::reservations).orElse(null)) {
       return reservations != null
           && target.map(reservations::canCloneTo).orElseGet(reservations::canClone);
     }
@@ -117,7 +115,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
 
   /** Returns the plain bytes of a file if the cache has them. */
   public Optional<LocalBlob> cached(SetFile file) throws IOException {
-    Optional<LocalBlobs> cache = files.cache();
+    Optional<BlobCache> cache = files.cache();
     return cache.isEmpty() || file.getChecksum().isEmpty()
         ? Optional.empty()
         : cache.get().holdCached(new Sha256(plainName(file)), file.getSizeBytes());
@@ -168,7 +166,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
       SetFile file, Function<String, Asset> members, Duration timeout, boolean movable)
       throws IOException {
     String about = "file " + ApiErrors.quoted(file.getName());
-    LocalBlobs cache =
+    BlobCache cache =
         files
             .cache()
             .orElseThrow(

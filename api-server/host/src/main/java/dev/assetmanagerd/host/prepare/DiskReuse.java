@@ -8,9 +8,9 @@ import dev.assetmanagerd.host.prepare.AssetResolver.Found;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.set.v1.SetFile;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.VmFile;
@@ -49,7 +49,7 @@ record DiskReuse(AssetFiles files, FilePlacer placement) {
   /** Empty in any doubt, and if a reflink is quicker than reading the disk. */
   Optional<LocalBlob> find(VmDirectory directory, Found set, SetFile file, Duration timeout) {
     SetFiles stored = new SetFiles(files);
-    LocalBlobs cache = files.cache().orElse(null);
+    BlobCache cache = files.cache().orElse(null);
     if (cache == null
         || !file.getSecret()
         || !files.packs().sizes.deservesLayers(file.getSizeBytes())

@@ -17,9 +17,9 @@ import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.BlobFetchRequest;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.cache.LocalBlobs;
 import dev.assetmanagerd.storage.file.FileModes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -130,7 +130,7 @@ final class StoreRepair {
     }
   }
 
-  private BlobReplacement fetch(LocalBlobs cache, Sha256 digest, long sizeBytes, boolean secret)
+  private BlobReplacement fetch(BlobCache cache, Sha256 digest, long sizeBytes, boolean secret)
       throws IOException {
     // This node's copy may be damaged, too. Then another node's copy replaces it.
     var unused = cache.verify(digest);
