@@ -16,6 +16,8 @@ import dev.assetmanagerd.agent.cluster.UnaryForwarding;
 import dev.assetmanagerd.agent.lease.HostLeases;
 import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
 import dev.assetmanagerd.agent.save.SaveArrival;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.upload.DurableSaveWaiter;
 import dev.assetmanagerd.agent.vm.HostVmCalls;
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
@@ -105,7 +107,9 @@ final class AgentApi {
   private final HostLeases leases;
   private final AssetPreparer preparation;
   private final AssetFiles files;
+  private final SaveJournal journal;
   private final AcceptedSaveCalls saves;
+  private final DurableSaveWaiter durableSaves;
   private final HostVmCalls vms;
   private final Duration fetchTimeout;
 
@@ -130,7 +134,9 @@ final class AgentApi {
     this.newest = assets.newest;
     this.secrets = assets.secrets;
     this.preparation = vms.preparation;
-    this.saves = vms.saves;
+    this.journal = vms.journal;
+    this.saves = vms.acceptedSaves;
+    this.durableSaves = new DurableSaveWaiter(cluster, journal, vms.uploads);
     this.vms = vms.service;
     this.leases =
         new HostLeases(
@@ -150,17 +156,17 @@ final class AgentApi {
   List<ServerServiceDefinition> services() {
     Map<?, ServerCallHandler<?, ?>> own =
         Map.of(
-            SetServiceGrpc.getPublishSnapshotMethod(), saving("directory", vms::publish),
+            SetServiceGrpc.getPublishSnapshotMethod(), saving("directory", vms.saves::publish),
             SetServiceGrpc.getDiscardSnapshotMethod(),
                 blocking(
                     "id",
                     (DiscardSnapshotRequest request, Metadata headers) -> saves.discard(request)),
             SetServiceGrpc.getDeleteVmMethod(), blocking("name", saves::deleteVm),
             VmServiceGrpc.getCreateVmMethod(), inTime(vms::create),
-            VmServiceGrpc.getPrepareVmMethod(), inTime(vms::prepare),
-            VmServiceGrpc.getSaveVmMethod(), saving("name", vms::save),
+            VmServiceGrpc.getPrepareVmMethod(), inTime(vms.prepares::prepare),
+            VmServiceGrpc.getSaveVmMethod(), saving("name", vms.saves::save),
             VmServiceGrpc.getAwaitVmMethod(),
-                inTime((AwaitVmRequest request, Metadata headers) -> vms.await(request)),
+                inTime((AwaitVmRequest request, Metadata headers) -> vms.waits.await(request)),
             VmServiceGrpc.getReleaseVmMethod(), blocking("name", vms::release),
             VmServiceGrpc.getDeleteVmMethod(), blocking("name", vms::delete));
     List<ServerServiceDefinition> services = new ArrayList<>();
@@ -316,7 +322,7 @@ final class AgentApi {
                   cast(GetAssetResponse.newBuilder().setAsset(offline.asset(id, visible)).build()));
     }
     if (request instanceof AwaitSnapshotRequest asked) {
-      return cast(saves.waits().await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
+      return cast(durableSaves.await(scope, asked.getId()).thenCompose(AgentApi::ownAnswer));
     }
     if (request instanceof ListPendingSnapshotsRequest) {
       return cast(
@@ -327,10 +333,9 @@ final class AgentApi {
     }
     if (request instanceof AcquireAssetRequest asked) {
       return cast(
-          secrets.hidesFrom(caller) || saves.journal().pending(asked.getAssetId()).isEmpty()
+          secrets.hidesFrom(caller) || journal.pending(asked.getAssetId()).isEmpty()
               ? leases.acquire(scope, asked, received, visible)
-              : saves
-                  .waits()
+              : durableSaves
                   .await(scope, asked.getAssetId())
                   .thenComposeAsync(
                       durable -> leases.acquire(scope, asked, received, visible),

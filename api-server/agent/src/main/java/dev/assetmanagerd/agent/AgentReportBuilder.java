@@ -58,7 +58,7 @@ final class AgentReportBuilder {
         .setCacheMaxBytes(assets.cache.maxBytes())
         .setCacheFiles(assets.cache.filesHeld())
         .setOfflineAnswers(assets.offline.count())
-        .setPendingSnapshots(vms.saves.countPending())
+        .setPendingSnapshots(vms.acceptedSaves.countPending())
         .addAllWarnings(warnings());
     orders.addTo(report);
     report.putAllClaims(vms.service.claims());
@@ -71,7 +71,7 @@ final class AgentReportBuilder {
     Set<String> leased = new HashSet<>(response.getLeasedAssetIdsList());
     assets.leaseQueue.granted().forEach(lease -> leased.add(lease.getAcquire().getAssetId()));
     // A cluster that waits for its restore answers only reports, and knows no leases.
-    if (assets.cluster.nodes().outage().isEmpty()) {
+    if (assets.cluster.isConnected()) {
       assets.catalog.setLeased(leased);
     }
     assets.cluster.bucket().setOffered(response.getSignsRequests());
@@ -87,7 +87,7 @@ final class AgentReportBuilder {
 
   /** Returns what `host list` warns of, and logs what is new. */
   private List<String> warnings() {
-    List<String> warnings = new ArrayList<>(vms.saves.warnings());
+    List<String> warnings = new ArrayList<>(vms.acceptedSaves.warnings());
     assets.cluster.bucket().warning().ifPresent(warnings::add);
     if (assets.catalog.countOfOtherLineage() > 0) {
       warnings.add(

@@ -30,7 +30,10 @@ final class AgentVmComponents {
   final HostImagePrefetcher images;
   final AssetPreparer preparation;
   final VmDirectoryRecords directories;
-  final AcceptedSaveCalls saves;
+  final SaveJournal journal;
+  final UploadQueue uploads;
+  final SaveCallHandler saveCalls;
+  final AcceptedSaveCalls acceptedSaves;
   final HostVmCalls service;
 
   AgentVmComponents(AgentSettings settings, HostAgent.Resources with, AgentAssetComponents assets)
@@ -38,7 +41,7 @@ final class AgentVmComponents {
     directories =
         new VmDirectoryRecords(
             settings.directory().resolve("directories"), with.placement(), with.bootId());
-    SaveJournal journal =
+    journal =
         new SaveJournal(
             settings, assets.cache, new SetFiles(assets.files), directories, with.failPoints());
 
@@ -59,9 +62,10 @@ final class AgentVmComponents {
                 lastVersions,
                 with.meters(),
                 with.scheduler()));
-    UploadQueue uploads =
+    uploads =
         with.closed(
             new UploadQueue(
+                assets.cluster,
                 assets.lookup,
                 journal,
                 assets.leaseQueue,
@@ -91,8 +95,9 @@ final class AgentVmComponents {
             HostProperties.ofThisHost(settings.prefetch().hostLabels()),
             with.failPoints());
 
-    SaveCallHandler publisher =
+    saveCalls =
         new SaveCallHandler(
+            assets.cluster,
             assets.lookup,
             preparation,
             journal,
@@ -102,14 +107,19 @@ final class AgentVmComponents {
             with.signatures(),
             with.clock());
 
-    saves = new AcceptedSaveCalls(assets.cluster, publisher, journal, uploads);
+    acceptedSaves = new AcceptedSaveCalls(assets.cluster, journal, uploads);
 
     service =
         new HostVmCalls(
             settings,
-            preparation,
+            assets.cluster,
+            assets.lookup,
             hostAssets,
-            saves,
+            preparation,
+            saveCalls,
+            journal,
+            uploads,
+            directories,
             with.placement(),
             new HostVmCalls.Environment(
                 with.clock(),
@@ -127,7 +137,7 @@ final class AgentVmComponents {
           directories.forgetAbsent(service.ownerDirectories());
           journal.references().sweep(service::claimedVms);
           journal.trim(with.clock().instant());
-          publisher.discardExpired();
+          saveCalls.discardExpired();
         });
   }
 

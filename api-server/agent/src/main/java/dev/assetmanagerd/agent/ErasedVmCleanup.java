@@ -3,9 +3,10 @@ package dev.assetmanagerd.agent;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
-import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.save.SaveCallHandler;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -13,6 +14,7 @@ import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.agent.vm.HostVmCalls;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.VmFilesInUse;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -38,7 +40,10 @@ import org.slf4j.LoggerFactory;
  */
 record ErasedVmCleanup(
     HostVmCalls vms,
-    AcceptedSaveCalls saves,
+    SaveCallHandler saves,
+    SaveJournal journal,
+    UploadQueue uploads,
+    SetFiles setFiles,
     VmDirectoryRecords directories,
     OfflineCatalog catalog,
     BlobCache cache,
@@ -49,13 +54,12 @@ record ErasedVmCleanup(
   void erase(List<Erasure> erasures) throws IOException {
     ErasedSaves erased = new ErasedSaves(erasures);
     // First, because a save that ends meanwhile may be too late to be discarded.
-    boolean wasSaving =
-        erasures.stream().map(Erasure::getName).anyMatch(saves.publisher()::isSaving);
+    boolean wasSaving = erasures.stream().map(Erasure::getName).anyMatch(saves::isSaving);
     for (Erasure erasure : erasures) {
-      saves.publisher().discardUnfinished(erasure.getName());
-      for (Publication entry : Lists.reverse(saves.journal().pendingOf(erasure.getName()))) {
+      saves.discardUnfinished(erasure.getName());
+      for (Publication entry : Lists.reverse(journal.pendingOf(erasure.getName()))) {
         if (ErasedSaves.include(erasure, entry, vms.uidOf(entry.getSet().getClaim()))
-            && saves.uploads().discard(entry)) {
+            && uploads.discard(entry)) {
           log.info("save {} is discarded, because its VM was erased", entry.getSet().getId());
         }
       }
@@ -86,7 +90,7 @@ record ErasedVmCleanup(
     }
     for (Erasure erasure : erasures) {
       // Its upload will show whether such a save is lost, or belongs to a later VM.
-      if (saves.journal().pendingOf(erasure.getName()).stream()
+      if (journal.pendingOf(erasure.getName()).stream()
           .anyMatch(entry -> ErasedSaves.mayInclude(erasure, entry))) {
         throw new IOException(
             "the erasure cannot finish yet, because a pending save may belong to the"
@@ -101,7 +105,7 @@ record ErasedVmCleanup(
     // In this order, because a file that is in use enters the cache.
     return prepares.isEmpty()
         && directories.all().isEmpty()
-        && saves.journal().pending().isEmpty()
+        && journal.pending().isEmpty()
         && catalog.saves().isEmpty()
         && cache.filesHeld() == 0;
   }
@@ -124,7 +128,7 @@ record ErasedVmCleanup(
             .ifPresent(set -> files.addAll(Manifests.files(set.manifest())));
       }
     }
-    SaveJournal journal = saves.journal();
+
     Stream.concat(
             journal.pending().stream().map(Publication::getParent),
             directories.all().stream()
@@ -133,13 +137,13 @@ record ErasedVmCleanup(
         .forEach(set -> files.addAll(journal.current(set).getVariant().getFilesList()));
     for (SetFile file : files) {
       names.addAll(Manifests.checksums(file));
-      names.addAll(journal.durableSets().stored().derivedNames(file));
+      names.addAll(setFiles.derivedNames(file));
     }
     return names;
   }
 
   private boolean isOfErasedVm(KnownSet set, ErasedSaves erased) {
-    KnownSet current = saves.journal().current(set);
+    KnownSet current = journal.current(set);
     long createdAt =
         current.getMembersList().stream().mapToLong(Asset::getCreatedAt).max().orElse(0);
     return erased.include(set.getInfo(), createdAt) || erased.include(current.getInfo(), createdAt);

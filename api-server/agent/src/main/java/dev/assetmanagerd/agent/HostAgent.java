@@ -12,6 +12,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.CallInterceptor;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.blob.CachedBlobStreams;
+import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.node.v1.ReadCachedBlobChunk;
 import dev.assetmanagerd.node.v1.ReadCachedBlobRequest;
@@ -121,7 +122,10 @@ public final class HostAgent {
             settings.directory().resolve("orders"),
             new ErasedVmCleanup(
                 vms.service,
-                vms.saves,
+                vms.saveCalls,
+                vms.journal,
+                vms.uploads,
+                new SetFiles(assets.files),
                 vms.directories,
                 assets.catalog,
                 assets.cache,
@@ -219,7 +223,7 @@ public final class HostAgent {
 
   /** Whether waiting may make a pending save durable. */
   public boolean isUploading() {
-    return vms.saves.uploads().isBusy();
+    return vms.uploads.isBusy();
   }
 
   public BlobCache cache() {
@@ -233,7 +237,7 @@ public final class HostAgent {
 
   /** Why no VM can start on this host; empty if one can, with the cluster or without. */
   public Optional<String> problem() {
-    return assets.cluster.nodes().outage().isEmpty()
+    return assets.cluster.isConnected()
         ? reporter.refusal()
         : assets
             .offline

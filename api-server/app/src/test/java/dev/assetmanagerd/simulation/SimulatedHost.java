@@ -279,7 +279,7 @@ final class SimulatedHost implements Callee, AutoCloseable {
   long waitingCalls() {
     return aliveThreads()
         .filter(thread -> thread.getName().startsWith("asset-prepare"))
-        .filter(thread -> Arrays.toString(thread.getStackTrace()).contains("HostVmCalls"))
+        .filter(thread -> Arrays.toString(thread.getStackTrace()).contains(".agent.vm."))
         .count();
   }
 

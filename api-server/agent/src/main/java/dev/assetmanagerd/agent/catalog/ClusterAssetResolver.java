@@ -123,8 +123,7 @@ public record ClusterAssetResolver(
     try {
       return await(scope, call);
     } catch (StatusRuntimeException e) {
-      if (e.getStatus().getCode() != Status.Code.FAILED_PRECONDITION
-          || cluster.nodes().outage().isPresent()) {
+      if (e.getStatus().getCode() != Status.Code.FAILED_PRECONDITION || !cluster.isConnected()) {
         throw e;
       }
       // A prepare has at most one set.

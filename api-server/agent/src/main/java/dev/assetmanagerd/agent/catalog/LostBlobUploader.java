@@ -109,7 +109,7 @@ public final class LostBlobUploader {
               .filter(known -> Collections.disjoint(ids, known.getMembersMap().values()))
               .isPresent();
       if (lacksOwnBytes
-          && cluster.nodes().outage().isEmpty()
+          && cluster.isConnected()
           && (last == null || last.notBefore().isExpired())) {
         heal(asset, /* urgent= */ false);
         int attempts = last == null ? 0 : last.attempts() + 1;

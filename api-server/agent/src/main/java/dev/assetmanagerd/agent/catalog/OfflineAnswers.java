@@ -155,7 +155,7 @@ public final class OfflineAnswers {
           }
           return answer;
         };
-    if (cluster.nodes().outage().isPresent() && answer(scope, unlessOutdated, result).isEmpty()) {
+    if (!cluster.isConnected() && answer(scope, unlessOutdated, result).isEmpty()) {
       return result;
     }
     CompletableFuture<NodeSelector.Reply<S>> call = online.get();

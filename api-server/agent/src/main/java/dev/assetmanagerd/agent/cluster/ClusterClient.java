@@ -18,6 +18,11 @@ import java.util.concurrent.ScheduledExecutorService;
 /** Makes calls to the cluster, with failover. Thread-safe. */
 public record ClusterClient(
     NodeSelector nodes, ScheduledExecutorService timer, PresignedBucketClient bucket) {
+  /** False during an outage; see {@link NodeSelector#outage}. */
+  public boolean isConnected() {
+    return nodes.outage().isEmpty();
+  }
+
   /** Makes a call for the current caller. Cancelling the future cancels it. */
   public <Q, S> CompletableFuture<NodeSelector.Reply<S>> call(
       MethodDescriptor<Q, S> method, Q request, Metadata headers) {

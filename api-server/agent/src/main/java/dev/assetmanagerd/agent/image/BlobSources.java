@@ -118,9 +118,7 @@ public final class BlobSources implements AutoCloseable {
     List<BlobSource> sources = new ArrayList<>();
     PresignedBucketClient bucket = cluster.bucket();
     boolean direct =
-        bucket.isOffered()
-            && Sha256.isUniqueLocation(asset.getLocation())
-            && cluster.nodes().outage().isEmpty();
+        bucket.isOffered() && Sha256.isUniqueLocation(asset.getLocation()) && cluster.isConnected();
     if (direct && bucket.isUsable()) {
       sources.add(new BucketBlobSource(cluster, asset));
     }

@@ -370,8 +370,7 @@ public final class HostImagePrefetcher
 
   private boolean isDue(Want want) {
     Retry retry = retries.get(want.assetId());
-    return assets.cluster().nodes().outage().isEmpty()
-        && (retry == null || retry.notBefore().isExpired());
+    return assets.cluster().isConnected() && (retry == null || retry.notBefore().isExpired());
   }
 
   private void backOff(Want want) {

@@ -119,7 +119,7 @@ public final class KeptVersions {
   }
 
   private boolean mayExist(Version version) {
-    if (cluster.nodes().outage().isPresent()) {
+    if (!cluster.isConnected()) {
       return true;
     }
     try {

@@ -204,7 +204,7 @@ public final class HostLeases {
    */
   private <S> CompletableFuture<Reply<S>> orQueued(
       CallScope scope, Supplier<CompletableFuture<Reply<S>>> online, Function<Boolean, S> enqueue) {
-    if (cluster.nodes().outage().isPresent()) {
+    if (!cluster.isConnected()) {
       return answerOffline(scope, () -> enqueue.apply(false));
     }
     return online

@@ -195,7 +195,7 @@ public final class OfflineLeaseQueue implements AutoCloseable {
     // New leases go first, so that an image is never without one between two VMs.
     for (PendingLease next :
         pending.values().stream().sorted(Comparator.comparing(PendingLease::getRelease)).toList()) {
-      if (cluster.nodes().outage().isPresent() || thread.isClosed()) {
+      if (!cluster.isConnected() || thread.isClosed()) {
         return;
       }
       try {

@@ -5,7 +5,6 @@ import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
-import dev.assetmanagerd.agent.save.upload.DurableSaveWaiter;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Publication;
 import dev.assetmanagerd.call.CallHeaders;
@@ -30,11 +29,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /** Answers the calls about saves that this agent has accepted. Thread-safe. */
-public record AcceptedSaveCalls(
-    ClusterClient cluster, SaveCallHandler publisher, SaveJournal journal, UploadQueue uploads) {
-  public DurableSaveWaiter waits() {
-    return new DurableSaveWaiter(cluster, journal, uploads);
-  }
+public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, UploadQueue uploads) {
 
   public int countPending() {
     return journal.pending().size() + journal.unknown().list().size();
@@ -129,7 +124,7 @@ public record AcceptedSaveCalls(
     return any;
   }
 
-  /** For `host list`. */
+  /** The problems with pending saves that `host list` shows. */
   public List<String> warnings() {
     List<String> warnings = new ArrayList<>();
     if (!uploads.refused().isEmpty()) {

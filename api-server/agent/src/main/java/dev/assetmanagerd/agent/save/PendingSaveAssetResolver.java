@@ -54,7 +54,7 @@ import java.util.function.Supplier;
  * @param seesPending false if a pending save must not hide a stored one with its id
  */
 public record PendingSaveAssetResolver(
-    ClusterAssetResolver cluster,
+    ClusterAssetResolver durable,
     SaveJournal journal,
     UploadQueue uploads,
     VmDirectoryRecords directories,
@@ -135,7 +135,7 @@ public record PendingSaveAssetResolver(
         Caller.current(),
         pendingAmong(references)
             .map(pending -> resolve(scope, references, pending))
-            .orElseGet(() -> cluster.resolve(scope, references)));
+            .orElseGet(() -> durable.resolve(scope, references)));
   }
 
   @Override
@@ -144,7 +144,7 @@ public record PendingSaveAssetResolver(
       return AssetResolver.super.beginToResolve(scope, references);
     }
     Caller caller = Caller.current();
-    Reading reading = cluster.beginToResolve(scope, references);
+    Reading reading = durable.beginToResolve(scope, references);
     return new Reading(
         reading.guess(),
         () -> secrets.permitted(caller, reading.answer().get()),
@@ -155,13 +155,13 @@ public record PendingSaveAssetResolver(
     String id = pending.entry().getSet().getId();
     if (scope.maxOfflineAge().isZero()) {
       var unused = stored(scope, id); // this caller wants no answer without the cluster
-    } else if (cluster.cluster().nodes().outage().isPresent()) {
-      var unused = cluster.offline().reply(scope, id);
+    } else if (!durable.cluster().isConnected()) {
+      var unused = durable.offline().reply(scope, id);
     }
     List<String> others = new ArrayList<>(references);
     others.remove(id);
     List<Found> found =
-        new ArrayList<>(others.isEmpty() ? List.of() : cluster.resolve(scope, others));
+        new ArrayList<>(others.isEmpty() ? List.of() : durable.resolve(scope, others));
     found.add(references.indexOf(id), pending.found());
     return found;
   }
@@ -194,7 +194,7 @@ public record PendingSaveAssetResolver(
         };
       }
     }
-    Leases leases = cluster.lease(scope, references, holder, purpose);
+    Leases leases = durable.lease(scope, references, holder, purpose);
     var unused = secrets.permitted(Caller.current(), leases.assets());
     return leases;
   }
@@ -212,9 +212,9 @@ public record PendingSaveAssetResolver(
         .orElseGet(
             () ->
                 new Newest(
-                    cluster.newest(scope, reference).id(),
+                    durable.newest(scope, reference).id(),
                     new PendingSaveAssetResolver(
-                        cluster, journal, uploads, directories, secrets, false)));
+                        durable, journal, uploads, directories, secrets, false)));
   }
 
   /** Empty if the cluster has no such set, or is away and the caller allows that. */
@@ -222,12 +222,12 @@ public record PendingSaveAssetResolver(
     GetSetRequest request = GetSetRequest.newBuilder().setId(reference).build();
     try {
       return ClusterClient.await(
-              cluster
+              durable
                   .offline()
                   .either(
                       scope,
                       () ->
-                          cluster
+                          durable
                               .cluster()
                               .call(SetServiceGrpc.getGetSetMethod(), request, new Metadata()),
                       GetSetResponse::getDefaultInstance))

@@ -53,8 +53,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * Answers SaveVm and PublishSnapshot: it passes each call through the {@link SaveIntake},
- * recognises replays, and runs the {@link SavePipeline}. Thread-safe; blocks.
+ * The part that SaveVm and PublishSnapshot share: it passes each call through the {@link
+ * SaveIntake}, recognises replays, and runs the {@link SavePipeline}. Thread-safe; blocks.
  */
 public final class SaveCallHandler {
 
@@ -77,6 +77,7 @@ public final class SaveCallHandler {
   private final Map<String, SaveInput> running = new ConcurrentHashMap<>();
 
   public SaveCallHandler(
+      ClusterClient cluster,
       ClusterAssetResolver assets,
       AssetPreparer preparation,
       SaveJournal journal,
@@ -96,7 +97,10 @@ public final class SaveCallHandler {
     this.unfinished = new TimedOutSaves(clock);
     this.pipeline =
         new SavePipeline(
-            journal, new SavePreflightCheck(assets, journal), unfinished, this::namedParent);
+            journal,
+            new SavePreflightCheck(cluster, assets, journal),
+            unfinished,
+            this::namedParent);
   }
 
   public PublishSnapshotResponse publish(PublishSnapshotRequest call, Metadata received) {

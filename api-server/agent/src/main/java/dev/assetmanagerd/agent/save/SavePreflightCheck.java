@@ -26,11 +26,11 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 
 /** Asks the cluster whether it would accept a save, while the caller can still be told. */
-record SavePreflightCheck(ClusterAssetResolver assets, SaveJournal journal)
+record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, SaveJournal journal)
     implements SavePipeline.Admission {
   @Override
   public boolean acceptsLayers() {
-    return assets.cluster().nodes().acceptsLayers();
+    return cluster.nodes().acceptsLayers();
   }
 
   @Override
@@ -49,7 +49,7 @@ record SavePreflightCheck(ClusterAssetResolver assets, SaveJournal journal)
 
   @Override
   public Variant checkPacks(Publication entry, PendingSaveFiles files) throws IOException {
-    UploadAttempt upload = new UploadAttempt(assets, journal, entry, files);
+    UploadAttempt upload = new UploadAttempt(cluster, assets, journal, entry, files);
     upload.askCluster();
     Variant packs = upload.newPlan();
     var unused = check(entry, packs);
@@ -76,8 +76,8 @@ record SavePreflightCheck(ClusterAssetResolver assets, SaveJournal journal)
   private CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
     CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
     Manifests.check(request.getManifest());
-    if (assets.cluster().nodes().outage().isEmpty()) {
-      var call = UploadAttempt.check(assets.cluster(), entry, request);
+    if (cluster.isConnected()) {
+      var call = UploadAttempt.check(cluster, entry, request);
       var unused = Await.failure(call, OfflineAnswers.WAIT);
       try {
         if (!call.cancel(false)) {

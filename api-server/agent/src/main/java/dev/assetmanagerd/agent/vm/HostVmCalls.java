@@ -1,10 +1,13 @@
 package dev.assetmanagerd.agent.vm;
 
+import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
-import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
 import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
+import dev.assetmanagerd.agent.save.SaveCallHandler;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -20,22 +23,15 @@ import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
-import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
-import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.settings.AgentSettings;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.vm.v1.AcceptedSave;
-import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.HostState;
-import dev.assetmanagerd.vm.v1.PrepareVmRequest;
-import dev.assetmanagerd.vm.v1.PrepareVmResponse;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmRequest;
-import dev.assetmanagerd.vm.v1.SaveVmResponse;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import dev.assetmanagerd.vm.v1.VmResponse;
@@ -57,7 +53,10 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers the calls of VmService that concern this host. Thread-safe; blocks. */
+/**
+ * Answers CreateVm, ReleaseVm and DeleteVm, and builds the handlers of the other VM calls, which
+ * share this host's claims. Thread-safe; blocks.
+ */
 public final class HostVmCalls {
   private static final Logger log = LoggerFactory.getLogger(HostVmCalls.class);
 
@@ -70,68 +69,96 @@ public final class HostVmCalls {
   public record Environment(
       Clock clock, String bootId, JobThread jobs, Executor background, Executor awaited) {}
 
-  private final VmFilePlacement.Shared host;
-  private final AcceptedSaveCalls snapshots;
-  private final VmOwnership ownership;
+  public final PrepareVmHandler prepares;
+  public final SaveVmHandler saves;
+  public final SaveAndReleaseWaiter waits;
 
+  private final ClusterClient cluster;
+  private final AssetPreparer preparation;
+  private final SaveJournal journal;
+  private final UploadQueue uploads;
+  private final ClaimStore claims;
+  private final VmDirectories directories;
+  private final VmOwnership ownership;
   private final VmReportSchedule schedule;
-  private final SaveAndReleaseWaiter waits;
   private final VmRunLifecycle runs;
-  private final PrepareVmHandler prepares;
-  private final SaveVmHandler saves;
 
   public HostVmCalls(
       AgentSettings settings,
+      ClusterClient cluster,
+      ClusterAssetResolver durable,
+      PendingSaveAssetResolver pendingOrDurable,
       AssetPreparer preparation,
-      PendingSaveAssetResolver assets,
-      AcceptedSaveCalls snapshots,
+      SaveCallHandler saveCalls,
+      SaveJournal journal,
+      UploadQueue uploads,
+      VmDirectoryRecords records,
       FilePlacer placement,
       Environment environment)
       throws IOException {
-    SaveJournal journal = snapshots.journal();
+    this.cluster = cluster;
+    this.preparation = preparation;
+    this.journal = journal;
+    this.uploads = uploads;
+    this.directories = new VmDirectories(records, placement);
     DiskSpaceReserve disk = new DiskSpaceReserve(settings.directory().resolve("claims.reserve"));
     IdempotentResponseStore calls =
         new IdempotentResponseStore(
             settings.directory().resolve("calls"), disk, environment.clock());
-    ClaimStore claims =
+    this.claims =
         new ClaimStore(settings.directory().resolve(ClaimStore.DIRECTORY), disk, journal, calls);
     ForeignClaims.of(claims.all(), settings.hostId())
         .ifPresent(
             found -> log.warn("{}; {}", found.problem(), ForeignClaims.remedy(found.host())));
-    this.host =
-        new VmFilePlacement.Shared(
-            preparation, assets, new VmDirectories(assets.directories(), placement), claims);
-    this.snapshots = snapshots;
-
     this.ownership =
         new VmOwnership(
             settings.hostId(),
             claims,
             journal,
-            new OwnerServiceClient(snapshots.cluster(), assets.cluster().offline()),
+            new OwnerServiceClient(cluster, durable.offline()),
             new SecureRandom());
     VmStateReporter reports =
-        new VmStateReporter(
-            ownership, claims, journal, snapshots.uploads()::refusal, environment.clock());
+        new VmStateReporter(ownership, claims, journal, uploads::refusal, environment.clock());
     this.schedule =
         new VmReportSchedule(
             reports,
-            () -> snapshots.cluster().nodes().outage().isEmpty(),
+            cluster::isConnected,
             environment.jobs(),
             environment.background(),
             environment.awaited());
-    this.waits = new SaveAndReleaseWaiter(snapshots, ownership, claims, reports);
+    this.waits = new SaveAndReleaseWaiter(cluster, journal, uploads, ownership, claims, reports);
     this.runs = new VmRunLifecycle(ownership, calls, environment.bootId());
-    this.prepares = new PrepareVmHandler(host, runs, waits, schedule);
-    this.saves = new SaveVmHandler(host, snapshots, ownership, waits, schedule);
+    var shared =
+        new VmFilePlacement.Shared(
+            preparation,
+            pendingOrDurable,
+            durable,
+            journal,
+            records,
+            directories,
+            claims,
+            new TimedOutPrepares(directories));
+    this.prepares = new PrepareVmHandler(cluster, shared, runs, waits, schedule);
+    this.saves =
+        new SaveVmHandler(
+            saveCalls,
+            journal,
+            uploads,
+            cluster,
+            claims,
+            records,
+            directories,
+            ownership,
+            waits,
+            schedule);
     claims.all().stream()
         .filter(VmOwnership::isHeld)
-        .forEach(claim -> host.directories().recover(claim.getDirectory()));
+        .forEach(claim -> directories.recover(claim.getDirectory()));
   }
 
   /** Starts the uploads and the reports. */
   public void start() {
-    snapshots.uploads().start(ownership::requireKnown);
+    uploads.start(ownership::requireKnown);
     schedule.start();
     schedule.jobs().every("agent-vm-calls", EXPIRY_INTERVAL, runs.calls()::forgetExpired);
   }
@@ -143,7 +170,7 @@ public final class HostVmCalls {
 
   /** The uid of the VM for which a claim was granted, while this host has that claim. */
   public Optional<String> uidOf(long claim) {
-    return host.claims().all().stream()
+    return claims.all().stream()
         .filter(one -> one.getId() == claim)
         .map(one -> one.getGrant().getUid())
         .filter(uid -> !uid.isEmpty())
@@ -153,7 +180,7 @@ public final class HostVmCalls {
   /** Answers a node that is about to fork a VM. It does not wait for a save that is in progress. */
   public AcceptedSave acceptedSave(String name) {
     AcceptedSave.Builder answer = AcceptedSave.newBuilder();
-    host.claims()
+    claims
         .find(name)
         .flatMap(ownership::pendingSave)
         .ifPresent(
@@ -171,33 +198,13 @@ public final class HostVmCalls {
 
   /** The instances of the directories that own a VM. */
   public Set<String> ownerDirectories() {
-    return host.claims().all().stream()
+    return claims.all().stream()
         .map(claim -> claim.getDirectory().getInstance())
         .collect(Collectors.toSet());
   }
 
   public Set<String> claimedVms() {
-    return host.claims().all().stream().map(Claim::getName).collect(Collectors.toSet());
-  }
-
-  public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
-    PublishSnapshotResponse response = snapshots.publisher().publish(request, received);
-    if (request.hasVm()) {
-      schedule.sendNow(request.getVm().getName());
-    }
-    return response;
-  }
-
-  public PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
-    return prepares.prepare(request, received);
-  }
-
-  public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
-    return saves.save(request, received);
-  }
-
-  public VmResponse await(AwaitVmRequest request) throws IOException {
-    return waits.await(request);
+    return claims.all().stream().map(Claim::getName).collect(Collectors.toSet());
   }
 
   public VmResponse release(ReleaseVmRequest request, Metadata received) throws IOException {
@@ -221,7 +228,7 @@ public final class HostVmCalls {
     }
     VmResponse.Builder response = released.get().toBuilder();
     schedule.announceRelease(name).ifPresent(warning -> Warnings.add(response, warning));
-    if (host.claims().find(name).filter(claim -> !VmOwnership.isHeld(claim)).isEmpty()) {
+    if (claims.find(name).filter(claim -> !VmOwnership.isHeld(claim)).isEmpty()) {
       response.getVmBuilder().setState("free");
     }
     return response.build();
@@ -230,13 +237,13 @@ public final class HostVmCalls {
   private List<Warning> unsavedChanges(Claim claim) throws IOException {
     List<String> files;
     try {
-      Optional<DirectoryRecord> owner = host.directories().current(claim.getDirectory());
-      if (host.directories().isCopyOf(claim.getDirectory(), claim.getDirectory().getPath())) {
+      Optional<DirectoryRecord> owner = directories.current(claim.getDirectory());
+      if (directories.isCopyOf(claim.getDirectory(), claim.getDirectory().getPath())) {
         return List.of(
             WarningReason.CHANGES_DISCARDED.of(
                 "any changes since the last save are discarded; the agent cannot check for them in a copy of the directory"));
       }
-      files = owner.isPresent() ? host.directories().unsaved(owner.get()) : List.of();
+      files = owner.isPresent() ? directories.unsaved(owner.get()) : List.of();
     } catch (IOException e) { // a VM's user must not be able to prevent its release
       return List.of(
           WarningReason.CHANGES_DISCARDED.of(
@@ -266,23 +273,23 @@ public final class HostVmCalls {
     }
     waits.awaitPublished(name);
     try {
-      host.preparation().open(CallScope.current(), request.getDirectory()).close();
+      preparation.open(CallScope.current(), request.getDirectory()).close();
       ownership.with(name, found -> adoptIfCopy(found, request.getDirectory()));
       DirectoryRecord record =
-          host.directories()
+          directories
               .find(request.getDirectory())
               .filter(DirectoryRecord::hasPrepared)
               .orElseThrow(
                   () ->
                       ErrorReason.DIRECTORY_UNUSABLE.error(
                           "directory: this agent has prepared no set there; publish its files with \"set publish\", and create the VM from that snapshot"));
-      for (Claim other : host.claims().all()) {
+      for (Claim other : claims.all()) {
         if (other.getDirectory().getInstance().equals(record.getInstance())) {
           ownership.confirm(other.getName());
         }
       }
-      VmFilePlacement.requireNoOtherVm(host.claims(), "directory", record, name);
-      host.directories().flush(record);
+      VmFilePlacement.requireNoOtherVm(claims, "directory", record, name);
+      directories.flush(record);
       return runs.start(
               CallScope.current(),
               name,
@@ -309,12 +316,12 @@ public final class HostVmCalls {
   /** Returns whether the directory was a copy of the owner's, and has taken its place. */
   private boolean adoptIfCopy(Optional<Claim> found, String path) throws IOException {
     Claim claim = found.filter(VmOwnership::isHeld).orElse(null);
-    if (claim == null || !host.directories().isCopyOf(claim.getDirectory(), path)) {
+    if (claim == null || !directories.isCopyOf(claim.getDirectory(), path)) {
       return false;
     }
-    DirectoryRecord copy = host.directories().recordOfCopy(claim.getDirectory(), path);
+    DirectoryRecord copy = directories.recordOfCopy(claim.getDirectory(), path);
     ownership.moveTo(claim, copy); // first, because a start restores the record from the claim
-    host.directories().adopted(copy);
+    directories.adopted(copy);
     return true;
   }
 
@@ -329,7 +336,7 @@ public final class HostVmCalls {
     String named = String.join(" ", response.getWarningsList());
     return Warnings.add(
             response.toBuilder(),
-            snapshots.journal().pendingOf(name).stream()
+            journal.pendingOf(name).stream()
                 .filter(save -> !named.contains(save.getSet().getId()))
                 .filter(ownership::isOfDeletedVm) // a replay may find those of a successor
                 .map(SaveAndReleaseWaiter::leftBehind)
@@ -349,10 +356,10 @@ public final class HostVmCalls {
       Metadata received,
       Predicate<Claim> ends)
       throws IOException {
-    Optional<Claim> ended = host.claims().find(name).filter(VmOwnership::isActive).filter(ends);
+    Optional<Claim> ended = claims.find(name).filter(VmOwnership::isActive).filter(ends);
     var reply =
         ClusterClient.await(
-            snapshots.cluster().call(method, request, ClusterClient.passedOn(method, received)));
+            cluster.call(method, request, ClusterClient.passedOn(method, received)));
     if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
       CallScope.current().replayed();
     } else if (ended.isPresent()) {

@@ -28,7 +28,8 @@ import java.util.List;
 import java.util.concurrent.locks.Lock;
 
 /** Answers PrepareVm. Thread-safe; blocks. */
-final class PrepareVmHandler {
+public final class PrepareVmHandler {
+  private final ClusterClient cluster;
   private final VmFilePlacement.Shared host;
   private final VmRunLifecycle runs;
   private final VmOwnership ownership;
@@ -37,10 +38,12 @@ final class PrepareVmHandler {
   private final Striped<Lock> targets = Striped.lazyWeakLock(1 << 20);
 
   PrepareVmHandler(
+      ClusterClient cluster,
       VmFilePlacement.Shared host,
       VmRunLifecycle runs,
       SaveAndReleaseWaiter waits,
       VmReportSchedule schedule) {
+    this.cluster = cluster;
     this.host = host;
     this.runs = runs;
     this.ownership = runs.ownership();
@@ -48,7 +51,7 @@ final class PrepareVmHandler {
     this.schedule = schedule;
   }
 
-  PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
+  public PrepareVmResponse prepare(PrepareVmRequest request, Metadata received) throws IOException {
     try {
       return attempt(request, received, List.of());
     } catch (StatusRuntimeException e) {
@@ -61,8 +64,8 @@ final class PrepareVmHandler {
   }
 
   /**
-   * Ends this host's earlier claim, because only a new one can drop the memory. Below format level
-   * 11 none can, so this also drops it, while the VM is free.
+   * Ends this host's earlier claim, because only a new claim may drop the VM's memory. Below format
+   * level 11 no claim may, so this method then drops the memory while the VM is free.
    */
   private List<Warning> makeBootable(String name, Metadata received) throws IOException {
     Vm vm = waits.get(name).getVm(); // fails in an outage, before anything is released
@@ -95,8 +98,7 @@ final class PrepareVmHandler {
     withoutKey.discardAll(CallHeaders.IDEMPOTENCY_KEY);
     withoutKey.discardAll(CallFailure.STAMP);
     Metadata headers = ClusterClient.passedOn(method, withoutKey);
-    return ClusterClient.await(waits.snapshots().cluster().call(method, request, headers))
-        .message();
+    return ClusterClient.await(cluster.call(method, request, headers)).message();
   }
 
   private PrepareVmResponse attempt(

@@ -7,7 +7,6 @@ import static dev.assetmanagerd.model.OwnershipTokens.permits;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
-import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
 import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
@@ -41,13 +40,15 @@ import java.util.function.Predicate;
  * Waits for the saves and releases of VMs. A caller deletes its directory after a success, so a
  * wait fails unless the cluster confirms the save. Thread-safe; blocks.
  */
-record SaveAndReleaseWaiter(
-    AcceptedSaveCalls snapshots,
+public record SaveAndReleaseWaiter(
+    ClusterClient cluster,
+    SaveJournal journal,
+    UploadQueue uploads,
     VmOwnership ownership,
     ClaimStore claims,
     VmStateReporter reports) {
   /** Answers AwaitVm. */
-  VmResponse await(AwaitVmRequest request) throws IOException {
+  public VmResponse await(AwaitVmRequest request) throws IOException {
     String name = FieldChecks.id("name", request.getName());
     String token = VmRequestChecks.ownershipToken(request.getOwnershipToken());
     String id = FieldChecks.optionalId("save_id", request.getSaveId());
@@ -102,7 +103,7 @@ record SaveAndReleaseWaiter(
             || ownership.history(name, given.isEmpty() ? 0 : seen.getClaim()).getCutShort()) {
       throw unconfirmed(name, claim.map(Claim::getLastSave).orElse(""));
     }
-    snapshots.journal().pendingOf(name).stream()
+    journal.pendingOf(name).stream()
         .filter(save -> given.isEmpty() && ownership.isOfEarlierVm(save))
         .forEach(save -> Warnings.add(response, leftBehind(save)));
     return response;
@@ -167,9 +168,8 @@ record SaveAndReleaseWaiter(
   }
 
   private Optional<Publication> lastSave(String name, Predicate<Publication> wanted) {
-    return snapshots
-        .journal()
-        .latest(entry -> entry.getSet().getVm().getName().equals(name) && wanted.test(entry));
+    return journal.latest(
+        entry -> entry.getSet().getVm().getName().equals(name) && wanted.test(entry));
   }
 
   /** Finishes this host's release, if it has begun one. Returns the VM. */
@@ -222,10 +222,10 @@ record SaveAndReleaseWaiter(
    * claim.
    */
   void awaitPublished(String name) {
-    for (Publication entry : snapshots.journal().pendingOf(name)) {
+    for (Publication entry : journal.pendingOf(name)) {
       if (!entry.hasSave()
           && !entry.getConflict()
-          && new SaveAncestry(snapshots.journal()).lost(entry).isEmpty()) {
+          && new SaveAncestry(journal).lost(entry).isEmpty()) {
         awaitIfPending(entry);
       }
     }
@@ -239,7 +239,7 @@ record SaveAndReleaseWaiter(
   private void awaitIfPending(Publication entry) {
     if (SaveJournal.isPending(entry)) {
       CallScope.current().doing("the save " + entry.getSet().getId() + " is being uploaded");
-      var unused = ClusterClient.await(snapshots.uploads().outcome(entry));
+      var unused = ClusterClient.await(uploads.outcome(entry));
       CallScope.current().done();
     }
   }
@@ -247,6 +247,6 @@ record SaveAndReleaseWaiter(
   /** The VM as the cluster has it now. */
   VmResponse get(String name) {
     var request = GetVmRequest.newBuilder().setName(name).build();
-    return snapshots.cluster().ask(VmServiceGrpc.getGetVmMethod(), request);
+    return cluster.ask(VmServiceGrpc.getGetVmMethod(), request);
   }
 }

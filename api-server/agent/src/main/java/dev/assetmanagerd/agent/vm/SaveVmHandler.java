@@ -1,7 +1,11 @@
 package dev.assetmanagerd.agent.vm;
 
-import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
+import dev.assetmanagerd.agent.save.SaveCallHandler;
+import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
+import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.Publication;
@@ -15,6 +19,8 @@ import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
+import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
+import dev.assetmanagerd.set.v1.PublishSnapshotResponse;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmResponse;
 import dev.assetmanagerd.vm.v1.Vm;
@@ -30,25 +36,38 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Answers SaveVm: checks that the caller is the owner, and recognises repeated calls. Thread-safe;
- * blocks.
+ * Answers SaveVm and PublishSnapshot. For SaveVm, it checks that the caller owns the VM, and
+ * recognises a repeated call that has already released it. Thread-safe; blocks.
  */
-record SaveVmHandler(
-    VmFilePlacement.Shared host,
-    AcceptedSaveCalls snapshots,
+public record SaveVmHandler(
+    SaveCallHandler saves,
+    SaveJournal journal,
+    UploadQueue uploads,
+    ClusterClient cluster,
+    ClaimStore claims,
+    VmDirectoryRecords records,
+    VmDirectories directories,
     VmOwnership ownership,
     SaveAndReleaseWaiter waits,
     VmReportSchedule schedule) {
   private static final String RESCUE =
       ". To keep the changes in a directory here, make it a new VM with \"vm create NAME --directory DIR\"";
 
-  SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
+  public PublishSnapshotResponse publish(PublishSnapshotRequest request, Metadata received) {
+    PublishSnapshotResponse response = saves.publish(request, received);
+    if (request.hasVm()) {
+      schedule.sendNow(request.getVm().getName());
+    }
+    return response;
+  }
+
+  public SaveVmResponse save(SaveVmRequest request, Metadata received) throws IOException {
     String name = FieldChecks.id("name", request.getName());
     List<Warning> warnings = new ArrayList<>();
     // The VMM has forgotten its dirty pages, so even a call that has timed out must record them.
     Publication entry =
         ownership.withInAnyCase(name, found -> accept(request, found, received, warnings));
-    var unused = snapshots.uploads().outcome(entry).thenRun(() -> schedule.sendSoon(name));
+    var unused = uploads.outcome(entry).thenRun(() -> schedule.sendSoon(name));
     SaveVmResponse.Builder response =
         SaveVmResponse.newBuilder()
             .setSaveId(entry.getToken())
@@ -71,13 +90,13 @@ record SaveVmHandler(
       claim = requireOwner(request, found);
     } catch (IOException | RuntimeException failure) {
       Map<String, String> advice =
-          snapshots.publisher().recordRefused(request, mayComeFrom(request, found))
+          saves.recordRefused(request, mayComeFrom(request, found))
               ? Map.of(ErrorReason.FULL_SNAPSHOT_REQUIRED, "true")
               : Map.of();
       if (!(failure instanceof StatusRuntimeException e)) {
         throw failure;
       }
-      Optional<Publication> replay = snapshots.publisher().repeated(request);
+      Optional<Publication> replay = saves.repeated(request);
       if (replay.isPresent()) {
         return replay.get();
       }
@@ -91,7 +110,7 @@ record SaveVmHandler(
       return earlier;
     }
     try {
-      return snapshots.publisher().save(request, claim, received);
+      return saves.save(request, claim, received);
     } catch (StatusRuntimeException e) {
       if (ErrorReason.of(e) == ErrorReason.CLAIM_REJECTED) {
         schedule.checkSoon(claim.getName());
@@ -99,7 +118,7 @@ record SaveVmHandler(
       }
       throw e;
     } finally {
-      host.claims().flush(claim.getName());
+      claims.flush(claim.getName());
     }
   }
 
@@ -110,7 +129,7 @@ record SaveVmHandler(
   private Predicate<DirectoryRecord> mayComeFrom(SaveVmRequest request, Optional<Claim> found) {
     String name = request.getName();
     Set<String> ofOtherVms =
-        host.claims().all().stream()
+        claims.all().stream()
             .filter(claim -> !claim.getName().equals(name))
             .map(claim -> claim.getDirectory().getInstance())
             .collect(Collectors.toSet());
@@ -127,8 +146,7 @@ record SaveVmHandler(
   private Optional<Publication> finalSave(SaveVmRequest request, Optional<Claim> found)
       throws IOException {
     Optional<Publication> save =
-        snapshots
-            .journal()
+        journal
             .latest(entry -> request.getRelease() && entry.getSave().equals(request))
             .filter(entry -> !entry.getDiscarded() && !entry.getConflict());
     if (save.isEmpty() || hasRunSince(save.get())) {
@@ -146,7 +164,7 @@ record SaveVmHandler(
       return save.filter(
           any -> VmOwnership.isReleased(found.get()) && found.get().getLastSave().equals(id));
     }
-    if (snapshots.cluster().nodes().outage().isPresent()) {
+    if (!cluster.isConnected()) {
       return Optional.empty();
     }
     Vm vm = waits.get(request.getName()).getVm();
@@ -156,13 +174,16 @@ record SaveVmHandler(
     return save.filter(any -> !otherOwner && vm.getHead().getId().equals(id));
   }
 
-  /** A success would then make the caller believe that newer data is saved. */
+  /**
+   * Whether a directory has changed since this save. Answering a new call with this save would then
+   * make the caller believe that the changes are saved.
+   */
   private boolean hasRunSince(Publication save) throws IOException {
-    for (DirectoryRecord record : host.assets().directories().all()) {
+    for (DirectoryRecord record : records.all()) {
       if (record.getLast().getPublication().equals(save.getToken())
           && !record.getPrepared().getId().equals(save.getToken())
-          && host.directories().current(record).isPresent()
-          && !host.directories().unsaved(record).isEmpty()) {
+          && directories.current(record).isPresent()
+          && !directories.unsaved(record).isEmpty()) {
         return true;
       }
     }
@@ -184,7 +205,7 @@ record SaveVmHandler(
 
   /** Asks the cluster who owns a VM for which this host has no claim. */
   private StatusRuntimeException notOwner(String name) {
-    if (snapshots.cluster().nodes().outage().isPresent()) {
+    if (!cluster.isConnected()) {
       return OwnershipErrors.notOwner(name, "this host does not own it");
     }
     Vm vm = waits.get(name).getVm();

@@ -1,8 +1,9 @@
 package dev.assetmanagerd.agent.vm;
 
-import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
+import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
+import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -52,18 +53,13 @@ final class VmFilePlacement {
   /** What all calls of an agent share. */
   record Shared(
       AssetPreparer preparation,
-      PendingSaveAssetResolver assets,
+      AssetResolver pendingOrDurable,
+      AssetResolver durable,
+      SaveJournal journal,
+      VmDirectoryRecords records,
       VmDirectories directories,
       ClaimStore claims,
-      TimedOutPrepares unanswered) {
-    Shared(
-        AssetPreparer preparation,
-        PendingSaveAssetResolver assets,
-        VmDirectories directories,
-        ClaimStore claims) {
-      this(preparation, assets, directories, claims, new TimedOutPrepares(directories));
-    }
-  }
+      TimedOutPrepares unanswered) {}
 
   /**
    * A metadata key of the error HOST_UNFIT. It is present if this host cannot resume the VM's
@@ -117,9 +113,10 @@ final class VmFilePlacement {
     }
     newClaim = claim.getState() == Claim.State.STATE_ASKED;
     boolean repeated = checkDirectory(claim);
-    // The id of an owner's save is its token. A pending loser may have the id of any other head.
+    // A save from SaveVm has its token as its id. Any other head is resolved in the cluster,
+    // because a pending save that the cluster has rejected may have the same id.
     AssetResolver source =
-        host.assets().journal().find(id).isPresent() ? host.assets() : host.assets().cluster();
+        host.journal().find(id).isPresent() ? host.pendingOrDurable() : host.durable();
     String vmm =
         Stream.of(
                 request.getMonitor(),
@@ -213,7 +210,7 @@ final class VmFilePlacement {
     warnings.addAll(Warnings.of(updated));
     String id = updated.getVm().getHead().getId();
     try {
-      AssetResolver.Found head = host.assets().cluster().resolve(scope, List.of(id)).get(0);
+      AssetResolver.Found head = host.durable().resolve(scope, List.of(id)).get(0);
       KnownSet set = JournalMessages.of(head, head.variant(host.preparation().host(), vmm, false));
       DirectoryRecord record =
           placed.toBuilder()
@@ -221,8 +218,8 @@ final class VmFilePlacement {
               .setPrepared(set)
               .setLast(set)
               .build();
-      host.assets().journal().references().transfer(placed.getPrepared(), set);
-      host.assets().directories().put(record);
+      host.journal().references().transfer(placed.getPrepared(), set);
+      host.records().put(record);
       host.directories().flush(record);
       return record;
     } catch (IOException | StatusRuntimeException e) {
@@ -290,8 +287,7 @@ final class VmFilePlacement {
   private void requireNoLastCopy(DirectoryRecord target, Claim claim) {
     String token = target.getLast().getPublication();
     if (!token.equals(claim.getLastSave())
-        && host.assets()
-            .journal()
+        && host.journal()
             .find(token)
             .filter(save -> save.getDamaged() && !save.hasDurable())
             .isPresent()) {

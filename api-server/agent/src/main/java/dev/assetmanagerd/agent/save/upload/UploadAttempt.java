@@ -60,6 +60,7 @@ public final class UploadAttempt implements SavePacker.Target {
 
   private static final int IDS_PER_CALL = 100;
 
+  private final ClusterClient cluster;
   private final ClusterAssetResolver assets;
   private final SaveJournal journal;
   private final Publication entry;
@@ -78,13 +79,18 @@ public final class UploadAttempt implements SavePacker.Target {
   private String node;
 
   public UploadAttempt(
-      ClusterAssetResolver assets, SaveJournal journal, Publication entry, PendingSaveFiles files) {
+      ClusterClient cluster,
+      ClusterAssetResolver assets,
+      SaveJournal journal,
+      Publication entry,
+      PendingSaveFiles files) {
+    this.cluster = cluster;
     this.assets = assets;
     this.journal = journal;
     this.entry = entry;
     this.files = files;
     this.parent = journal.current(entry.getParent());
-    this.node = assets.cluster().nodes().home();
+    this.node = cluster.nodes().home();
   }
 
   public static CreateSetRequest request(
@@ -142,16 +148,14 @@ public final class UploadAttempt implements SavePacker.Target {
     for (List<String> some : ids.isEmpty() ? List.of(ids) : Lists.partition(ids, IDS_PER_CALL)) {
       var reply =
           ClusterClient.await(
-              assets
-                  .cluster()
-                  .call(
-                      AgentServiceGrpc.getDescribeAssetsMethod(),
-                      DescribeAssetsRequest.newBuilder().addAllAssetIds(some).build(),
-                      new Metadata()));
+              cluster.call(
+                  AgentServiceGrpc.getDescribeAssetsMethod(),
+                  DescribeAssetsRequest.newBuilder().addAllAssetIds(some).build(),
+                  new Metadata()));
       node = reply.node();
-      assets.cluster().nodes().setAcceptsLayers(reply.message().getAcceptsLayers());
+      cluster.nodes().setAcceptsLayers(reply.message().getAcceptsLayers());
       if (reply.message().hasSignsRequests()) {
-        assets.cluster().bucket().setOffered(reply.message().getSignsRequests());
+        cluster.bucket().setOffered(reply.message().getSignsRequests());
       }
       reply
           .message()
@@ -178,7 +182,7 @@ public final class UploadAttempt implements SavePacker.Target {
 
   @Override
   public boolean acceptsLayers() {
-    return assets.cluster().nodes().acceptsLayers();
+    return cluster.nodes().acceptsLayers();
   }
 
   @Override
@@ -195,8 +199,7 @@ public final class UploadAttempt implements SavePacker.Target {
   public Optional<CheckSnapshotResponse> checkQuotas(Variant plan) {
     try {
       return Optional.of(
-          ClusterClient.await(check(assets.cluster(), entry, request(journal, entry, plan)))
-              .message());
+          ClusterClient.await(check(cluster, entry, request(journal, entry, plan))).message());
     } catch (StatusRuntimeException e) {
       // The upload itself reports any other obstacle.
       return Optional.of(CheckSnapshotResponse.getDefaultInstance())
@@ -233,7 +236,7 @@ public final class UploadAttempt implements SavePacker.Target {
 
   /** Blocks until the set is durable. */
   Asset send(Variant plan, UploadClaimCheck claims) throws IOException {
-    try (SaveSender sender = new SaveSender(assets.cluster(), node, journal, entry, files, plan)) {
+    try (SaveSender sender = new SaveSender(cluster, node, journal, entry, files, plan)) {
       Asset set = sender.send();
       sparseDigests.putAll(sender.sparseDigests());
       return set;
@@ -241,7 +244,7 @@ public final class UploadAttempt implements SavePacker.Target {
       if (CallFailure.of(e).isNodeFailure()
           || CallFailure.of(e).isOverload()
           || ErrorReason.of(e) == ErrorReason.TOO_MANY_STREAMS) {
-        assets.cluster().nodes().avoid(node);
+        cluster.nodes().avoid(node);
         throw e;
       }
       requireKnownClaim(claims); // what follows cannot be undone
@@ -277,8 +280,7 @@ public final class UploadAttempt implements SavePacker.Target {
 
   /** Finds this very save, if an earlier attempt has stored it with other packs. */
   private Optional<Asset> storedEarlier() {
-    return assets
-        .cluster()
+    return cluster
         .ask(
             AgentServiceGrpc.getDescribeAssetsMethod(),
             DescribeAssetsRequest.newBuilder().addAssetIds(entry.getSet().getId()).build())

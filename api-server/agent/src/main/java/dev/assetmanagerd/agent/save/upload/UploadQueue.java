@@ -2,6 +2,7 @@ package dev.assetmanagerd.agent.save.upload;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
+import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.lease.OfflineLeaseQueue;
 import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
@@ -56,6 +57,7 @@ public final class UploadQueue implements AutoCloseable {
   private static final Backoff AFTER_REFUSALS =
       new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(5));
 
+  private final ClusterClient cluster;
   private final ClusterAssetResolver assets;
   private final SaveJournal journal;
   private final OfflineLeaseQueue leases;
@@ -71,6 +73,7 @@ public final class UploadQueue implements AutoCloseable {
    * @param threads each uploads one save at a time; the queue shuts them down
    */
   public UploadQueue(
+      ClusterClient cluster,
       ClusterAssetResolver assets,
       SaveJournal journal,
       OfflineLeaseQueue leases,
@@ -79,6 +82,7 @@ public final class UploadQueue implements AutoCloseable {
       FailPoints failPoints,
       Meters meters) {
     this.threads = threads;
+    this.cluster = cluster;
     this.assets = assets;
     this.journal = journal;
     this.leases = leases;
@@ -145,7 +149,7 @@ public final class UploadQueue implements AutoCloseable {
   private synchronized UploadJob take(Context.CancellableContext context)
       throws InterruptedException {
     while (true) {
-      boolean offline = assets.cluster().nodes().outage().isPresent();
+      boolean offline = !cluster.isConnected();
       for (UploadJob job : jobs.values()) {
         if (job.isReady(offline)) {
           job.state = State.RUNNING;
@@ -160,14 +164,14 @@ public final class UploadQueue implements AutoCloseable {
   private Asset upload(UploadJob job, UploadClaimCheck claims) throws IOException {
     Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
     UploadAttempt upload =
-        new UploadAttempt(assets, journal, entry, journal.files(entry).orElseThrow());
+        new UploadAttempt(cluster, assets, journal, entry, journal.files(entry).orElseThrow());
     try {
 
       Optional<String> lost = new SaveAncestry(journal).lost(entry);
       if (lost.isPresent()) {
         throw Status.ABORTED.withDescription(lost.get()).asRuntimeException();
       }
-      Optional<String> outage = assets.cluster().nodes().outage();
+      Optional<String> outage = cluster.nodes().outage();
       if (outage.isPresent()) {
         throw ApiErrors.unavailable(outage.get());
       }
@@ -241,7 +245,7 @@ public final class UploadQueue implements AutoCloseable {
     String problem = String.valueOf(status.getDescription());
     String id = job.id();
     boolean refused = failure instanceof StatusRuntimeException refusal && isRefusal(refusal);
-    boolean offline = assets.cluster().nodes().outage().isPresent();
+    boolean offline = !cluster.isConnected();
     if (!offline
         && !problem.equals(job.problem)
         && job.state == State.RUNNING
@@ -406,7 +410,7 @@ public final class UploadQueue implements AutoCloseable {
   /** Whether waiting may make a save durable. */
   public synchronized boolean isBusy() {
     wake();
-    return assets.cluster().nodes().outage().isEmpty()
+    return cluster.isConnected()
         && jobs.values().stream()
             .anyMatch(job -> job.obstacle == Obstacle.NONE && job.blockers().findAny().isEmpty());
   }
