@@ -80,8 +80,8 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * The services that an agent shows its callers: all that a node has for clients. It prepares and
- * fetches on its own host, and passes everything else on.
+ * The services that an agent shows its callers: all that a node has for clients. It prepares, saves
+ * and fetches on its own host, and forwards all other calls to a node.
  */
 final class AgentApi {
   private static final int WAITING_THREADS = 2048;
@@ -89,6 +89,7 @@ final class AgentApi {
   private static final int WAITING_THREADS_PER_VM = 256;
   private static final Set<Role> NOT_CLIENTS = Set.of(Role.NODE, Role.HOST);
 
+  /** These come with each start or stop of a VM, so they do not clear the cached answers. */
   private static final Set<String> OF_EVERY_VM =
       Set.of(
           "QueryAssets",
@@ -116,7 +117,7 @@ final class AgentApi {
   /** Runs the calls that wait for bytes; may refuse them. */
   private final Executor waiting;
 
-  /** Each VM's share of those threads. */
+  /** Limits how many threads of {@link #waiting} one VM can occupy. */
   private final VmCallShares waitingPerVm;
 
   /** Runs the calls that copy the files of a paused VM. */

@@ -31,7 +31,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,11 +74,7 @@ public final class BlobCache implements AutoCloseable {
   private final Queue<Sha256> unchecked = new ArrayDeque<>();
 
   private BlobCache(
-      BlobCacheOptions options,
-      CacheFiles files,
-      PinnedBlobs pinned,
-      Scheduler scheduler,
-      LongSupplier nanoClock)
+      BlobCacheOptions options, CacheFiles files, PinnedBlobs pinned, Scheduler scheduler)
       throws IOException {
     this.options = options;
     this.files = files;
@@ -93,8 +88,8 @@ public final class BlobCache implements AutoCloseable {
     // answer or their connection closes.
     this.ranges = Threads.unqueued("cache-range-%d", 2 * (streams + ParallelRequests.MAX_EXTRA));
     BlobFetcher fetcher =
-        new BlobFetcher(files, contents, space, verifier, options, counters, ranges, nanoClock);
-    this.flights = new InFlightFetches(fetcher, contents, counters, options, nanoClock);
+        new BlobFetcher(files, contents, space, verifier, options, counters, ranges);
+    this.flights = new InFlightFetches(fetcher, contents, counters, options);
     this.keeper = scheduler.every("cache-keeper", KEEPING_INTERVAL, this::keep);
   }
 
@@ -110,7 +105,7 @@ public final class BlobCache implements AutoCloseable {
       throws BlobStoreUnavailableException {
     CacheFiles files = CacheFiles.open(options.directory());
     try {
-      return new BlobCache(options, files, pinned, scheduler, System::nanoTime);
+      return new BlobCache(options, files, pinned, scheduler);
     } catch (IOException e) {
       files.close();
       throw new BlobStoreUnavailableException(options.directory(), e.toString(), e);
@@ -335,7 +330,7 @@ public final class BlobCache implements AutoCloseable {
       return Optional.empty();
     }
     try {
-      return Optional.of(new ReservedCacheFile(files, contents, reservation, files.newPartial()));
+      return Optional.of(new IncomingBlob(files, contents, reservation, files.newPartial()));
     } catch (IOException | RuntimeException e) {
       contents.giveBack(reservation);
       throw e;
@@ -350,7 +345,7 @@ public final class BlobCache implements AutoCloseable {
     ReservedCacheSpace reservation =
         new ReservedCacheSpace(null, CacheFiles.usedBytes(upload.path()));
     if (!has(upload.digest()) && contents.tryReserve(reservation)) {
-      ReservedCacheFile.link(files, contents, reservation, upload);
+      IncomingBlob.link(files, contents, reservation, upload);
     }
   }
 

@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +38,6 @@ final class BlobDownload {
   private final BlobCacheOptions options;
   private final CacheCounters counters;
   private final ExecutorService ranges;
-  private final LongSupplier nanoClock;
   private final long deadlineNanos;
   private final Failures failures = new Failures();
 
@@ -64,8 +62,7 @@ final class BlobDownload {
       CacheEvictionPolicy space,
       BlobCacheOptions options,
       CacheCounters counters,
-      ExecutorService ranges,
-      LongSupplier nanoClock) {
+      ExecutorService ranges) {
     this.flight = flight;
     this.hints = hints;
     this.files = files;
@@ -74,8 +71,7 @@ final class BlobDownload {
     this.options = options;
     this.counters = counters;
     this.ranges = ranges;
-    this.nanoClock = nanoClock;
-    this.deadlineNanos = nanoClock.getAsLong() + options.fetchTimeout().toNanos();
+    this.deadlineNanos = System.nanoTime() + options.fetchTimeout().toNanos();
   }
 
   private enum Next {
@@ -124,7 +120,7 @@ final class BlobDownload {
       reservation = null;
     }
     ReservedCacheSpace wanted = new ReservedCacheSpace(flight.digest, bytes);
-    space.await(wanted, () -> deadlineNanos - nanoClock.getAsLong() <= 0);
+    space.await(wanted, () -> deadlineNanos - System.nanoTime() <= 0);
     reservation = wanted;
   }
 
@@ -177,7 +173,7 @@ final class BlobDownload {
         return Next.SAME_SOURCE;
       }
     } catch (IOException e) {
-      if (e instanceof InterruptedIOException && deadlineNanos - nanoClock.getAsLong() <= 0) {
+      if (e instanceof InterruptedIOException && deadlineNanos - System.nanoTime() <= 0) {
         throw e;
       }
       failures.add(source, e);
@@ -199,7 +195,7 @@ final class BlobDownload {
       flight.partial = blob;
       // Each source writes through its own channel, so that closing it ends all of its writes.
       try (FileChannel file = open(blob.path())) {
-        new FetchAttempt(source, blob, file, ranges, options, byteCounter(source), nanoClock)
+        new FetchAttempt(source, blob, file, ranges, options, byteCounter(source))
             .run(plan, deadlineNanos);
       }
     }

@@ -5,43 +5,21 @@ import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.LongSupplier;
 
 /**
  * Gets one blob into the cache: verifies the existing file, or reserves space and downloads it.
  * Thread-safe.
+ *
+ * @param ranges threads that read from sources
  */
-final class BlobFetcher {
-  private final CacheFiles files;
-  private final CacheContents contents;
-  private final CacheEvictionPolicy space;
-  private final CacheVerifier verifier;
-  private final BlobCacheOptions options;
-  private final CacheCounters counters;
-  private final ExecutorService ranges;
-  private final LongSupplier nanoClock;
-
-  /**
-   * @param ranges threads that read from sources
-   */
-  BlobFetcher(
-      CacheFiles files,
-      CacheContents contents,
-      CacheEvictionPolicy space,
-      CacheVerifier verifier,
-      BlobCacheOptions options,
-      CacheCounters counters,
-      ExecutorService ranges,
-      LongSupplier nanoClock) {
-    this.files = files;
-    this.contents = contents;
-    this.space = space;
-    this.verifier = verifier;
-    this.options = options;
-    this.counters = counters;
-    this.ranges = ranges;
-    this.nanoClock = nanoClock;
-  }
+record BlobFetcher(
+    CacheFiles files,
+    CacheContents contents,
+    CacheEvictionPolicy space,
+    CacheVerifier verifier,
+    BlobCacheOptions options,
+    CacheCounters counters,
+    ExecutorService ranges) {
 
   /** Runs a fetch. The returned entry is protected from eviction until the caller releases it. */
   CacheEntry run(InFlightFetch flight) throws IOException, InterruptedException {
@@ -75,8 +53,7 @@ final class BlobFetcher {
     counters.runningFetches.incrementAndGet();
     try (BlockReuseHints hints =
         new BlockReuseHints(flight, files, contents, ranges, this::recheck)) {
-      return new BlobDownload(
-              flight, hints, files, contents, space, options, counters, ranges, nanoClock)
+      return new BlobDownload(flight, hints, files, contents, space, options, counters, ranges)
           .run();
     } catch (IOException | InterruptedException | RuntimeException e) {
       counters.failedFetches.increment();

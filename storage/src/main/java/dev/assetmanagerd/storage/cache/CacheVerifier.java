@@ -22,19 +22,11 @@ import java.util.function.LongConsumer;
  * Verifies cached files, and quarantines damaged or unreadable ones so that they are fetched again.
  * Thread-safe.
  */
-final class CacheVerifier {
+record CacheVerifier(CacheFiles files, CacheContents contents) {
   /**
    * Limits the rate at which quick checks reread a file, such as one that many forks resume from.
    */
   private static final long QUICK_CHECK_BYTES_PER_SECOND = 16 << 20;
-
-  private final CacheFiles files;
-  private final CacheContents contents;
-
-  CacheVerifier(CacheFiles files, CacheContents contents) {
-    this.files = files;
-    this.contents = contents;
-  }
 
   /**
    * Verifies a file.

@@ -6,28 +6,12 @@ import java.nio.channels.ReadableByteChannel;
 /**
  * A file of a cache, opened for reading. It is not evicted until this is closed. Closing twice does
  * nothing.
+ *
+ * @param sizeBytes of the whole blob
+ * @param channel positioned at the requested offset
  */
-public final class CachedBlob implements AutoCloseable {
-  private final long sizeBytes;
-  private final ReadableByteChannel channel;
-  private final Runnable release;
-
-  public CachedBlob(long sizeBytes, ReadableByteChannel channel, Runnable release) {
-    this.sizeBytes = sizeBytes;
-    this.channel = channel;
-    this.release = release;
-  }
-
-  /** Returns the size of the whole blob. */
-  public long sizeBytes() {
-    return sizeBytes;
-  }
-
-  /** Returns the open file, positioned at the requested offset. */
-  public ReadableByteChannel channel() {
-    return channel;
-  }
-
+public record CachedBlob(long sizeBytes, ReadableByteChannel channel, Runnable release)
+    implements AutoCloseable {
   @Override
   public void close() throws IOException {
     try {

@@ -29,7 +29,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.IntConsumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,7 +61,6 @@ final class FetchAttempt {
   private final ExecutorService threads;
   private final BlobCacheOptions options;
   private final ByteCounter byteCounter;
-  private final LongSupplier nanoClock;
   private final LongAdder received = new LongAdder();
   private final Set<ReadableByteChannel> open = ConcurrentHashMap.newKeySet();
 
@@ -83,8 +81,7 @@ final class FetchAttempt {
       FileChannel file,
       ExecutorService threads,
       BlobCacheOptions options,
-      ByteCounter byteCounter,
-      LongSupplier nanoClock) {
+      ByteCounter byteCounter) {
     this.source = source;
     this.partial = partial;
     this.sizeBytes = partial.sizeBytes();
@@ -93,7 +90,6 @@ final class FetchAttempt {
     this.threads = threads;
     this.options = options;
     this.byteCounter = byteCounter;
-    this.nanoClock = nanoClock;
   }
 
   /** Counts bytes as {@link dev.assetmanagerd.storage.index.TransferByteCounts} does. */
@@ -105,7 +101,7 @@ final class FetchAttempt {
    * Fetches all missing bytes.
    *
    * @param plan tells which blocks need not be fetched; null if there is no index
-   * @param deadlineNanos when to give up, as a value of {@code nanoClock}
+   * @param deadlineNanos when to give up, as a value of {@link System#nanoTime}
    * @throws CacheDiskException if the local file failed
    * @throws InterruptedIOException if the deadline has passed
    * @throws IOException if the source failed
@@ -222,9 +218,9 @@ final class FetchAttempt {
   private <T> T await(Future<T> event, long deadlineNanos)
       throws IOException, InterruptedException {
     long seen = received.sum();
-    long stalledAt = nanoClock.getAsLong() + options.stallTimeout().toNanos();
+    long stalledAt = System.nanoTime() + options.stallTimeout().toNanos();
     while (true) {
-      long now = nanoClock.getAsLong();
+      long now = System.nanoTime();
       if (received.sum() != seen) {
         seen = received.sum();
         stalledAt = now + options.stallTimeout().toNanos();

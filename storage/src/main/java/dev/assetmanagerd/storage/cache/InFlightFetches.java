@@ -22,7 +22,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +40,6 @@ final class InFlightFetches implements AutoCloseable {
   private final CacheContents contents;
   private final CacheCounters counters;
   private final BlobCacheOptions options;
-  private final LongSupplier nanoClock;
   private final ThreadPoolExecutor threads;
 
   @GuardedBy("this")
@@ -51,13 +49,11 @@ final class InFlightFetches implements AutoCloseable {
       BlobFetcher fetcher,
       CacheContents contents,
       CacheCounters counters,
-      BlobCacheOptions options,
-      LongSupplier nanoClock) {
+      BlobCacheOptions options) {
     this.fetcher = fetcher;
     this.contents = contents;
     this.counters = counters;
     this.options = options;
-    this.nanoClock = nanoClock;
     this.threads =
         Threads.pool(
             "cache-fetch-%d",
@@ -76,7 +72,7 @@ final class InFlightFetches implements AutoCloseable {
    */
   CacheEntry fetch(BlobFetchRequest wanted, Duration timeout, BooleanSupplier givenUp)
       throws IOException {
-    long deadline = nanoClock.getAsLong() + timeout.toNanos();
+    long deadline = System.nanoTime() + timeout.toNanos();
     Seat seat = join(wanted);
     try {
       return await(seat.flight(), deadline, givenUp);
@@ -107,7 +103,7 @@ final class InFlightFetches implements AutoCloseable {
   }
 
   private long left(long deadlineNanos) {
-    return Math.max(0, deadlineNanos - nanoClock.getAsLong());
+    return Math.max(0, deadlineNanos - System.nanoTime());
   }
 
   private synchronized Seat join(BlobFetchRequest wanted) throws IOException {

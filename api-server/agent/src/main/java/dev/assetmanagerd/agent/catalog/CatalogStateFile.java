@@ -36,7 +36,7 @@ public final class CatalogStateFile {
   private static final Duration TOUCH_INTERVAL = Duration.ofMillis(500);
 
   private final Path file;
-  private final CatalogSavesFile saves;
+  private final CatalogSavesFile savesFile;
   private final String clusterId;
   private final Clock clock;
   private final Scheduler scheduler;
@@ -49,7 +49,7 @@ public final class CatalogStateFile {
   public CatalogStateFile(Path directory, String clusterId, Scheduler scheduler) {
     this.scheduler = scheduler;
     this.file = directory.resolve("state");
-    this.saves = new CatalogSavesFile(directory.resolve("state.snapshots"));
+    this.savesFile = new CatalogSavesFile(directory.resolve("state.snapshots"));
     this.clusterId = clusterId;
     this.clock = scheduler.clock();
   }
@@ -73,7 +73,7 @@ public final class CatalogStateFile {
       return Optional.of(
           state.toBuilder()
               .addAllAssets(
-                  state.getSnapshotLog() == 0 ? List.of() : saves.read(state.getSnapshotLog()))
+                  state.getSnapshotLog() == 0 ? List.of() : savesFile.read(state.getSnapshotLog()))
               .build());
     } catch (IOException e) {
       log.warn(
@@ -159,7 +159,7 @@ public final class CatalogStateFile {
       return;
     }
     try {
-      saves.save(catalog, logName);
+      savesFile.save(catalog, logName);
       if (version == savedVersion && problem == null && !nextTouch.isExpired()) {
         return;
       }

@@ -214,7 +214,7 @@ public final class OfflineCatalog {
         && known.getAsset().equals(change.getAsset());
   }
 
-  /** These change with every VM, and would have the file written each time. */
+  /** The counters change with every VM start, which would rewrite the state file each time. */
   static KnownAsset withoutCounters(KnownAsset known) {
     return known.toBuilder()
         .setAsset(known.getAsset().toBuilder().clearReferenceCount().clearLastAccessedAt())
@@ -347,7 +347,9 @@ public final class OfflineCatalog {
     return purged;
   }
 
-  /** Otherwise the bytes and the metadata that this host has belong to an earlier asset. */
+  /**
+   * If false, the bytes and the metadata that this host has belong to an earlier asset with the id.
+   */
   private static boolean isSameBlob(Asset old, Asset now) {
     return old.getChecksum().equals(now.getChecksum())
         && old.getLocation().equals(now.getLocation());
@@ -417,7 +419,9 @@ public final class OfflineCatalog {
     return Optional.ofNullable(assets.get(id));
   }
 
-  /** Empty if it is not known. It stays true for the bytes of a stale asset. */
+  /**
+   * The sparse digest of an asset's bytes, even if the asset is stale; empty if it is not known.
+   */
   public synchronized String sparseDigest(Asset asset) {
     KnownAsset known = lastKnown(asset.getId()).orElse(KnownAsset.getDefaultInstance());
     return known.getAsset().getChecksum().equals(asset.getChecksum())
@@ -445,7 +449,7 @@ public final class OfflineCatalog {
     return assets.images().stream().map(KnownAsset::getAsset).toList();
   }
 
-  /** With their files. */
+  /** The sets of saves, and the assets that are their files. */
   public synchronized List<KnownAsset> saves() {
     return List.copyOf(assets.saves());
   }

@@ -75,7 +75,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
     return DiscardSnapshotResponse.getDefaultInstance();
   }
 
-  /** Blocks. A pending save would bring the VM back, so those go too. */
+  /** Also discards the VM's pending saves, whose upload would create it again. Blocks. */
   public DeleteVmResponse deleteVm(DeleteVmRequest request, Metadata received) throws IOException {
     String name = FieldChecks.id("name", request.getName());
     var method = SetServiceGrpc.getDeleteVmMethod();

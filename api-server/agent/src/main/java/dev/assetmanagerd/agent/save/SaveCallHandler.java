@@ -73,7 +73,7 @@ public final class SaveCallHandler {
   private final SaveIntake intake;
   private final TimedOutSaves unfinished;
 
-  /** By the paths of their directories, whose locks they hold. */
+  /** The saves in progress, by the path of their directory. Each holds that directory's lock. */
   private final Map<String, SaveInput> running = new ConcurrentHashMap<>();
 
   public SaveCallHandler(

@@ -35,8 +35,14 @@ import java.util.function.Supplier;
  * Takes a save from its inventory to the journal: validate, capture, accept. It rejects all that it
  * can while the VM is still paused, because an accepted save must become durable. Thread-safe, but
  * the caller holds the lock of the VM's directory.
+ *
+ * @param namedParents looks up the parent that a request names
  */
-final class SavePipeline {
+record SavePipeline(
+    SaveJournal journal,
+    Admission admission,
+    TimedOutSaves unfinished,
+    Function<SaveRequest, KnownSet> namedParents) {
   /** The cluster's quotas, limits and roles. The checks throw if it rejects the save. */
   interface Admission {
     /** Whether the cluster's format level allowed layered packs when it was last heard from. */
@@ -53,25 +59,6 @@ final class SavePipeline {
    * @param nearLimit whether the save fits only if it compresses well
    */
   record Verdict(CheckSnapshotResponse answer, boolean nearLimit) {}
-
-  private final SaveJournal journal;
-  private final Admission admission;
-  private final TimedOutSaves unfinished;
-  private final Function<SaveRequest, KnownSet> namedParents;
-
-  /**
-   * @param namedParents looks up the parent that a request names
-   */
-  SavePipeline(
-      SaveJournal journal,
-      Admission admission,
-      TimedOutSaves unfinished,
-      Function<SaveRequest, KnownSet> namedParents) {
-    this.journal = journal;
-    this.admission = admission;
-    this.unfinished = unfinished;
-    this.namedParents = namedParents;
-  }
 
   /** When this returns, the save survives a power cut. */
   Publication run(VmFiles directory, SaveInput input, SaveReceipt receipt) throws IOException {

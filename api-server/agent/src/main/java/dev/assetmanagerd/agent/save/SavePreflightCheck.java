@@ -25,7 +25,7 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.function.ToLongFunction;
 
-/** Asks the cluster whether it would accept a save, while the caller can still be told. */
+/** Asks the cluster whether it would accept a save, before the caller is answered. */
 record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, SaveJournal journal)
     implements SavePipeline.Admission {
   @Override

@@ -196,7 +196,7 @@ public final class HostVmCalls {
     names.forEach(schedule::checkSoon);
   }
 
-  /** The instances of the directories that own a VM. */
+  /** The {@code instance} of the directory record in each claim of this host. */
   public Set<String> ownerDirectories() {
     return claims.all().stream()
         .map(claim -> claim.getDirectory().getInstance())

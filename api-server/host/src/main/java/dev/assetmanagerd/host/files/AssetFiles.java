@@ -174,7 +174,7 @@ public final class AssetFiles {
     suspects = listener;
   }
 
-  /** Tells the listener of an asset. */
+  /** Reports that the stored bytes of an asset seem wrong or missing; see {@link #onSuspect}. */
   public void suspect(Asset asset) {
     suspects.accept(asset);
   }
@@ -269,8 +269,8 @@ public final class AssetFiles {
   }
 
   /**
-   * Reads an asset's file again, because a copy of it was wrong. If it is damaged, the cache sets
-   * it aside; a file of a local store is refused until it changes.
+   * Reads an asset's file again, because a copy of it was wrong. If it is damaged, the cache
+   * quarantines it; a file of a local store is refused until it changes.
    *
    * @return whether it is right
    */

@@ -173,17 +173,13 @@ public final class AssetPreparer {
       boolean privateDisks)
       throws IOException {
     long begin = System.nanoTime();
-    boolean done = false;
     try {
       PrepareAssetsResponse response = prepared(scope, spec, vms, vacate, privateDisks);
-      done = true;
+      counters.prepared(System.nanoTime() - begin);
       return response;
-    } finally {
-      if (done) {
-        counters.prepared(System.nanoTime() - begin);
-      } else {
-        counters.failures.increment();
-      }
+    } catch (Throwable e) {
+      counters.failures.increment();
+      throw e;
     }
   }
 

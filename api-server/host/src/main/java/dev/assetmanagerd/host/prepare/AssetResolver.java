@@ -57,17 +57,6 @@ public interface AssetResolver {
       SnapshotDetails saveDetails,
       Optional<Unstored> pending) {
 
-    public Found(Asset asset, List<ByteString> signatures) {
-      this(
-          asset,
-          signatures,
-          Optional.empty(),
-          "",
-          List.of(),
-          SnapshotDetails.getDefaultInstance(),
-          Optional.empty());
-    }
-
     /** Only for a set. */
     public SetWithManifest content() {
       return SetWithManifest.of(
@@ -96,7 +85,7 @@ public interface AssetResolver {
               .anyMatch(part -> part.asset().getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE);
     }
 
-    /** By their checksums. */
+    /** The ids of the members, by their checksums. */
     public Map<String, String> memberIds() {
       return SetWithManifest.idsOf(members.stream().map(Found::asset).toList());
     }

@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.host.files.PackResources;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;
@@ -40,9 +41,10 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The saves that this agent has accepted, with a file for each. An entry is pending until it is
- * durable or discarded. It stays for a time after that, to answer calls that name its id or its
- * idempotency key. Thread-safe; only changes wait for the disk.
+ * The saves that this agent has accepted. Each has an entry, a {@link Publication}, in its own
+ * file. An entry is pending until it is durable or discarded. It stays for a time after that, to
+ * answer calls that name its id or its idempotency key. Thread-safe; only changes wait for the
+ * disk.
  */
 public final class SaveJournal {
   private static final JournalCapacity CAPACITY =
@@ -130,8 +132,12 @@ public final class SaveJournal {
     return references;
   }
 
+  public AssetFiles assetFiles() {
+    return durableSets.stored().files();
+  }
+
   public PackResources packs() {
-    return durableSets.stored().files().packs();
+    return assetFiles().packs();
   }
 
   public SaveLimits limits() {
@@ -161,7 +167,7 @@ public final class SaveJournal {
         .filter(entry -> entry != null && isPending(entry));
   }
 
-  /** Counts the saves that have ended since the start. */
+  /** Counts the saves that have become durable or were discarded since the start. */
   public long ends() {
     return ends.get();
   }
@@ -201,7 +207,7 @@ public final class SaveJournal {
         && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
   }
 
-  /** Empty once the save has ended. */
+  /** Empty once the save is durable or discarded. */
   public Optional<PendingSaveFiles> files(Publication entry) {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
@@ -226,7 +232,7 @@ public final class SaveJournal {
     return later.getContent().getMarksList().contains(earlier.getToken());
   }
 
-  /** The files of pending and durable sets alike. */
+  /** Finds the files of both pending and durable sets. */
   public SavedFileLocator saved() {
     return new SavedFileLocator(this, durableSets);
   }

@@ -117,7 +117,7 @@ public record SavePacker(
       Map<String, PackThreads.Job<LayerMergeOptions>> layers) throws IOException {
     long uncachedBytes =
         journal.current(entry.getParent()).getMembersList().stream()
-            .filter(member -> !journal.durableSets().stored().files().needsNoFetch(member))
+            .filter(member -> !journal.assetFiles().needsNoFetch(member))
             .mapToLong(Asset::getSizeBytes)
             .sum();
     if (uncachedBytes == 0 || files.reservations.hasPlentyFor(uncachedBytes)) {

@@ -322,12 +322,7 @@ public final class UploadAttempt implements SavePacker.Target {
     try {
       for (SetFile file : stored.getVariant().getFilesList()) {
         adopt(file);
-        journal
-            .durableSets()
-            .stored()
-            .files()
-            .lastVersions()
-            .remember(set, found.saveDetails(), file);
+        journal.assetFiles().lastVersions().remember(set, found.saveDetails(), file);
       }
     } catch (IOException e) {
       log.warn("save {} is durable, but does not stay in the cache: {}", set.getId(), e.toString());

@@ -53,7 +53,10 @@ public final class UploadQueue implements AutoCloseable {
   /** About half a minute of retries. With collection turned off, the wait would never end. */
   private static final int MAX_QUOTA_WAITS = 9;
 
-  /** A refusal may come only when all bytes are sent. AwaitSnapshot retries at once. */
+  /**
+   * Retries are rare, because a node may refuse a save only after all its bytes were sent.
+   * AwaitSnapshot causes a retry at once.
+   */
   private static final Backoff AFTER_REFUSALS =
       new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(5));
 
@@ -307,7 +310,7 @@ public final class UploadQueue implements AutoCloseable {
             reason == ErrorReason.SAVE_DAMAGED ? "true" : ""));
   }
 
-  /** Whether somebody has to act. A busy node or a full store may recover by itself. */
+  /** Whether an operator must fix the cause. A busy node or a full store may recover by itself. */
   public static boolean isRefusal(StatusRuntimeException error) {
     return switch (error.getStatus().getCode()) {
       case RESOURCE_EXHAUSTED -> ErrorReason.of(error) == ErrorReason.QUOTA_EXCEEDED;
