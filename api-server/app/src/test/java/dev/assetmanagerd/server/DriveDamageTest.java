@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.process.FailPoint;
+import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
@@ -175,12 +176,15 @@ class DriveDamageTest extends GuestFixture {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"unnoticed", "restarted", "pending"})
+  @ValueSource(strings = {"unnoticed", "restarted", "pending", "crashed"})
   void blockThatTheGuestDidNotWriteNeverReachesTheStore(String how) throws Exception {
     boot("xfs", "unwritten-" + how);
     Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
     if (!how.equals("unnoticed")) {
       cutOff(host);
+    }
+    if (how.equals("crashed")) {
+      crashOnceASaveIsAccepted();
     }
     if (how.equals("pending")) {
       ok(call(host, "Save", name, guest.pause(home, true)));
@@ -203,6 +207,19 @@ class DriveDamageTest extends GuestFixture {
     if (!how.equals("unnoticed")) {
       resume("again");
     }
+  }
+
+  private void crashOnceASaveIsAccepted() throws Exception {
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_JOURNAL) {
+            throw new IllegalStateException("the agent has crashed");
+          }
+        };
+    assertThat(call(host.start(), "Save", name, guest.pause(home, true)).statusCode())
+        .isNotEqualTo(200);
+    host.failPoints = FailPoints.off();
+    host.start();
   }
 
   @Test

@@ -53,7 +53,8 @@ public record DiskReferences(Path root) {
   /** Takes the files of which a new run gets reflinks. */
   public void prepared(KnownSet set, List<PlacementItem> items) {
     List<String> vmmFiles = VmFileRole.vmmFiles(set.getVariant(), set.getInfo().getNote());
-    replace(
+    retireExcept(set, Set.of()); // the new run shares no blocks with those of an earlier one
+    add(
         set,
         (disk, reference) -> {
           for (PlacementItem item : items) {
@@ -83,8 +84,9 @@ public record DiskReferences(Path root) {
     }
   }
 
-  void saved(KnownSet set, PendingSaveFiles files) {
-    replace(
+  /** Call it before a save is accepted, so that no crash can leave that without references. */
+  void saving(KnownSet set, PendingSaveFiles files) {
+    add(
         set,
         (disk, reference) -> {
           if (Files.exists(files.path(disk, Form.REFERENCE))) {
@@ -93,24 +95,41 @@ public record DiskReferences(Path root) {
         });
   }
 
-  private void replace(KnownSet set, Maker maker) {
+  /** Gives up the references that an accepted save has replaced. */
+  void saved(KnownSet set) {
+    retireExcept(
+        set,
+        set.getVariant().getFilesList().stream()
+            .map(file -> path(set, file.getName()))
+            .collect(Collectors.toSet()));
+  }
+
+  private void add(KnownSet set, Maker maker) {
     if (!areSupported()) {
       return;
     }
-    Path directory = root.resolve(hash(set.getInfo().getVm().getName()));
     try {
-      if (Files.exists(directory)) {
-        // A VM is waiting, so the sweep deletes the old files.
-        Files.move(directory, root.resolve(UUID.randomUUID().toString()));
-      }
       ChecksummedFiles.createDirectory(root);
-      Files.createDirectory(directory);
+      Files.createDirectories(directory(set));
       for (SetFile file : set.getVariant().getFilesList()) {
         maker.make(file.getName(), path(set, file.getName()));
       }
     } catch (IOException e) {
       log.warn(
           "the disks of {} have no reference for their next save: {}", set.getId(), e.toString());
+    }
+  }
+
+  /** A VM is waiting, so its old references are only moved to where the sweep deletes them. */
+  private void retireExcept(KnownSet set, Set<Path> kept) {
+    try {
+      for (Path reference : ChecksummedFiles.list(directory(set))) {
+        if (!kept.contains(reference)) {
+          Files.move(reference, root.resolve(UUID.randomUUID().toString()));
+        }
+      }
+    } catch (IOException e) {
+      log.warn("cannot remove the old references in {}: {}", directory(set), e.toString());
     }
   }
 
@@ -130,9 +149,12 @@ public record DiskReferences(Path root) {
     }
   }
 
+  private Path directory(KnownSet set) {
+    return root.resolve(hash(set.getInfo().getVm().getName()));
+  }
+
   private Path path(KnownSet set, String disk) {
-    return root.resolve(hash(set.getInfo().getVm().getName()))
-        .resolve(hash(set.getMarks(0) + "/" + disk));
+    return directory(set).resolve(hash(set.getMarks(0) + "/" + disk));
   }
 
   private static String hash(String text) {

@@ -285,6 +285,9 @@ public final class SaveJournal {
     own.flush();
     failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
     UnaryResponses.checkAwaited();
+    if (draft.hasSave()) {
+      references.saving(draft.getContent(), own);
+    }
     Publication entry;
     synchronized (this) {
       requireCapacityFor(draft.getSet().getId());
@@ -297,7 +300,7 @@ public final class SaveJournal {
     failPoints.hit(FailPoint.PUBLISH_AFTER_JOURNAL);
     directories.put(entry.getDirectory());
     if (entry.hasSave()) {
-      references.saved(entry.getContent(), own);
+      references.saved(entry.getContent());
     }
     return entry;
   }
