@@ -13,6 +13,7 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
@@ -176,6 +177,29 @@ class VmRunsTest extends VmFixture {
     agent.close();
     DurableFiles.deleteRecursively(agent.directory.resolve("calls")); // as after an hour
     assertThat(reason(call(agent.start(), "Await", name, token))).isEqualTo("SAVE_UNCONFIRMED");
+  }
+
+  @Test
+  void waitNeverConfirmsADamagedSaveEvenAfterARestore() throws Exception {
+    TestAgent agent = agent("rotten");
+    createVm(agent, "rotten", "");
+    begin(agent, "rotten", "one");
+    save(agent, "rotten", ", 'checkpoint': 'good'");
+    Files.writeString(vm(agent, "one/disk"), "only copy");
+    save(agent, "rotten", RELEASE);
+    String id = get(agent, "rotten").getAsJsonObject("head").get("id").getAsString();
+    agent.close();
+    DurableFiles.deleteRecursively(agent.directory.resolve("cache")); // it could heal the store
+    Files.delete(blob(asset(id)));
+    node.run("gc", "sweep");
+
+    node.run("vm", "restore", "rotten", "good");
+
+    agent.start();
+    for (String which : List.of("", ", 'saveId': '" + id + "'")) {
+      assertThat(reason(call(agent, "Await", "rotten", which))).isEqualTo("SAVE_DAMAGED");
+    }
+    ok(call(agent, "Await", "rotten", ", 'releaseOnly': true"));
   }
 
   @Test

@@ -26,6 +26,7 @@ import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
+import dev.assetmanagerd.vm.v1.Save;
 import dev.assetmanagerd.vm.v1.Vm;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
@@ -69,6 +70,11 @@ public record SaveAndReleaseWaiter(
     if (!save.map(one -> confirms(response.getVm(), one)).orElse(lists(response.getVm(), id))) {
       throw unconfirmed(name, id);
     }
+    // A restore may have given the VM another head, which says nothing about these bytes.
+    String durable = save.flatMap(this::durableSince).map(one -> one.getSet().getId()).orElse(id);
+    response.getVm().getSavesList().stream()
+        .filter(one -> one.getId().equals(durable))
+        .forEach(SaveAndReleaseWaiter::requireIntact);
     return response;
   }
 
@@ -180,14 +186,17 @@ public record SaveAndReleaseWaiter(
       reports.sendWhenIdle(name);
     }
     VmResponse.Builder response = get(name).toBuilder();
-    String head = response.getVm().getHead().getId();
-    if (response.getVm().getHead().getDamaged()) {
+    requireIntact(response.getVm().getHead());
+    return response;
+  }
+
+  private static void requireIntact(Save save) {
+    if (save.getDamaged()) {
       throw ErrorReason.SAVE_DAMAGED.addTo(
           ApiErrors.dataLoss(
-              "name: the store has lost bytes of the save " + ApiErrors.quoted(head)),
-          Map.of("save_id", head));
+              "name: the store has lost bytes of the save " + ApiErrors.quoted(save.getId())),
+          Map.of("save_id", save.getId()));
     }
-    return response;
   }
 
   /** Throws if the VM is being released, or runs on a host that did not get it from this one. */
