@@ -24,6 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("slow")
 class RemediesTest extends VmFixture {
+  private static final String COMPLETE = ", 'assumeComplete': true";
+
   private static final String CHANGES =
       ", 'files': [{'name': 'memory', 'source': 'saved', 'diff': true}, {'name': 'state'}]";
 
@@ -300,17 +302,17 @@ class RemediesTest extends VmFixture {
         .contains("is older than the original was");
     assertRefused(
         ErrorReason.DIRECTORY_UNUSABLE, call(agent, "Create", "copied", at(agent, "own.other")));
-    ok(call(agent, "Create", "copied", at(agent, "own.new")));
+    ok(call(agent, "Create", "copied", at(agent, "own.new") + COMPLETE));
     assertThat(call(agent, "Save", "copied", files + ", 'assumeConsistent': true").body())
         .contains("but the VM has run since");
   }
 
   /** Expects a refusal of the copy that a command has spoiled, and that the refusal says why. */
-  private static void assertCopyRefused(TestAgent agent, String name, String spoil, String why)
-      throws Exception {
+  private static void assertCopyRefused(
+      TestAgent agent, String name, String fields, String spoil, String why) throws Exception {
     String copy = "cd $0 && rm -rf bad && cp -a good bad && cd bad && " + spoil;
     assertThat(exec("sh", "-c", copy, vm(agent, "").toString())).isZero();
-    HttpResponse<String> answer = call(agent, "Create", name, at(agent, "bad"));
+    HttpResponse<String> answer = call(agent, "Create", name, at(agent, "bad") + fields);
     assertRefused(ErrorReason.DIRECTORY_UNUSABLE, answer);
     assertThat(answer.body()).as(spoil).contains(why);
   }
@@ -321,7 +323,7 @@ class RemediesTest extends VmFixture {
   }
 
   @Test
-  void copyMustHaveAllThatTheAgentSawAtItsStop() throws Exception {
+  void copyMustEqualWhatTheAgentSawAtItsStop() throws Exception {
     TestAgent agent = agent("stopped");
     createVm(agent, "stopped", "");
     begin(agent, "stopped", "own");
@@ -329,15 +331,20 @@ class RemediesTest extends VmFixture {
     save(agent, "stopped", PAUSED);
     pause(agent, "own", "a disk that has grown");
     Files.writeString(vm(agent, "own/added.img"), "a disk that was never saved");
+    Files.writeString(vm(agent, "own/disk2"), "a disk that will be declared");
     agent.close();
     moveByCopy(agent, "own");
     agent.start().start(); // the second stop must keep the list
 
-    for (String file : List.of("disk", "added.img", "saved", "state")) {
-      assertCopyRefused(agent, "stopped", "rm " + file, "is missing");
-      assertCopyRefused(agent, "stopped", "truncate -s -1 " + file, "but the original had");
-      assertCopyRefused(agent, "stopped", "touch -r set.json -d '-1 sec' " + file, "is older");
+    for (String file : List.of("added.img", "disk2", "saved", "state", "vmlinux")) {
+      // An interrupted copy over an earlier one leaves the right size and a new time.
+      for (String spoil :
+          List.of("rm $f", "truncate -s -1 $f; touch -r ../good/$f $f", "touch $f")) {
+        assertCopyRefused(
+            agent, "stopped", "", "f=%s && chmod u+w $f && %s".formatted(file, spoil), file);
+      }
     }
+    assertCopyRefused(agent, "stopped", "", "touch deleted.img", "deleted.img");
 
     ok(call(agent, "Create", "stopped", at(agent, "good")));
     save(agent, "stopped", ", 'omit': ['state']" + RELEASE);
@@ -345,16 +352,39 @@ class RemediesTest extends VmFixture {
     assertThat(vm(agent, "last/added.img")).hasContent("a disk that was never saved");
   }
 
+  @Test
+  void copyIsUnverifiedIfTheGuestCanHaveWrittenSinceTheAgentsStop() throws Exception {
+    TestAgent agent = agent("unsure");
+    for (String name : List.of("ran-on", "ran-again")) {
+      createVm(agent, name, "");
+      begin(agent, name, name);
+    }
+    var guest = Files.newByteChannel(vm(agent, "ran-on/disk"));
+    try (guest) {
+      agent.close();
+    }
+    String move = "cp -a $0 $0.new && rm -r $0";
+    assertThat(exec("sh", "-c", move, vm(agent, "ran-on").toString())).isZero();
+    agent.start();
+    assertThat(exec("sh", "-c", move, vm(agent, "ran-again").toString())).isZero();
+
+    for (String name : List.of("ran-on", "ran-again")) {
+      assertThat(call(agent, "Create", name, at(agent, name + ".new")).body())
+          .contains("--assume-complete");
+      agent.run(
+          "vm", "create", name, "--directory=" + vm(agent, name + ".new"), "--assume-complete");
+      save(agent, name, RELEASE);
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void copyBesideARunningAgentMustHaveTheDisksOfTheLastSaveOrPrepare(boolean saved)
-      throws Exception {
+  void copyAssumedCompleteMustHaveTheDisksOfTheLastSaveOrPrepare(boolean saved) throws Exception {
     String name = "running-" + saved;
     TestAgent agent = agent(name);
     createVm(agent, name, "");
     begin(agent, name, "own");
     if (saved) {
-      agent.start(); // the save outdates the list of this stop
       Files.writeString(vm(agent, "own/disk"), "short");
       save(agent, name, "");
     }
@@ -362,15 +392,14 @@ class RemediesTest extends VmFixture {
     Files.writeString(vm(agent, "own/disk"), work);
     moveByCopy(agent, "own");
 
-    assertCopyRefused(agent, name, "rm disk", "is missing");
-    assertCopyRefused(agent, name, "truncate -s 4 disk", "but the original had");
-    String interrupted = "rm disk && head -c -1 ../good/disk > disk";
-    assertCopyRefused(agent, name, interrupted, "lacks the extended attribute");
+    assertCopyRefused(agent, name, "", "true", "--assume-complete");
+    assertCopyRefused(agent, name, COMPLETE, "rm disk", "is missing");
+    assertCopyRefused(agent, name, COMPLETE, "truncate -s 4 disk", "but the original had");
 
     agent.run("set", "publish", vm(agent, "bad").toString(), "disk", "--id=" + name + ".rest");
     ok(agent.prepare(name + ".rest"));
     assertThat(agent.lastVm().resolve("disk")).hasSameBinaryContentAs(vm(agent, "bad/disk"));
-    ok(call(agent, "Create", name, at(agent, "good")));
+    ok(call(agent, "Create", name, at(agent, "good") + COMPLETE));
     save(agent, name, RELEASE);
     assertThat(begin(agent, name, "last")).isEqualTo("boot " + work);
   }
@@ -410,7 +439,7 @@ class RemediesTest extends VmFixture {
     assertThat(exec("sh", "-c", "cp -a $0 $0.new && rm -r $0", vm(agent, "booted").toString()))
         .isZero();
 
-    ok(call(agent, "Create", "dropped", at(agent, "booted.new")));
+    ok(call(agent, "Create", "dropped", at(agent, "booted.new") + COMPLETE));
     save(agent, "dropped", RELEASE);
     assertThat(begin(agent, "dropped", "last")).isEqualTo("boot later work");
   }

@@ -28,6 +28,9 @@ public final class VmRequestChecks {
     if (!request.getCheckpoint().isEmpty() && FieldChecks.vmOf(request.getFrom()).isEmpty()) {
       throw ApiErrors.invalid("checkpoint", request.getCheckpoint(), "needs vm:OTHER in from");
     }
+    if (request.getAssumeComplete() && request.getDirectory().isEmpty()) {
+      throw ApiErrors.invalid("assume_complete", "needs directory");
+    }
     return checked(
         VmOptions.newBuilder()
             .putAllLabels(request.getLabelsMap())

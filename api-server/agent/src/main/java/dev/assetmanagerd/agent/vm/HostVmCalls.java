@@ -274,7 +274,7 @@ public final class HostVmCalls {
     waits.awaitPublished(name);
     try {
       preparation.open(CallScope.current(), request.getDirectory()).close();
-      ownership.with(name, found -> adoptIfCopy(found, request.getDirectory()));
+      ownership.with(name, found -> adoptIfCopy(found, request));
       DirectoryRecord record =
           directories
               .find(request.getDirectory())
@@ -314,12 +314,14 @@ public final class HostVmCalls {
   }
 
   /** Returns whether the directory was a copy of the owner's, and has taken its place. */
-  private boolean adoptIfCopy(Optional<Claim> found, String path) throws IOException {
+  private boolean adoptIfCopy(Optional<Claim> found, CreateVmRequest request) throws IOException {
+    String path = request.getDirectory();
     Claim claim = found.filter(VmOwnership::isHeld).orElse(null);
     if (claim == null || !directories.isCopyOf(claim.getDirectory(), path)) {
       return false;
     }
-    DirectoryRecord copy = directories.recordOfCopy(claim.getDirectory(), path);
+    DirectoryRecord copy =
+        directories.recordOfCopy(claim.getDirectory(), path, request.getAssumeComplete());
     ownership.moveTo(claim, copy); // first, because a start restores the record from the claim
     directories.adopted(copy);
     return true;

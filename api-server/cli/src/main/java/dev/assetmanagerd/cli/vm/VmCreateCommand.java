@@ -47,6 +47,12 @@ final class VmCreateCommand extends VmCommand {
           "Instead of --from: adopts a directory in which an agent has prepared a set. Call that agent. The directory becomes the VM's owner.")
   private @Nullable Path directory;
 
+  @Option(
+      names = "--assume-complete",
+      description =
+          "Adopts a copy of the VM's directory even if the agent cannot verify that it is complete and current. Compare it with the original first.")
+  private boolean assumeComplete;
+
   @Mixin private ImageOptions image = new ImageOptions();
   @Mixin private VmCommands.RecordOptions options = new VmCommands.RecordOptions();
   @Mixin private HostRequirementOption requires = new HostRequirementOption();
@@ -64,6 +70,7 @@ final class VmCreateCommand extends VmCommand {
             .setFrom(AssetNameResolver.resolve(from, client, err()))
             .setCheckpoint(checkpoint)
             .setDirectory(absolute(directory))
+            .setAssumeComplete(assumeComplete)
             .putAllLabels(OptionConverters.Label.map(options.labels))
             .setTtlSeconds(seconds("--ttl", options.ttl))
             .putAllRequires(requires.all());

@@ -71,9 +71,10 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
   }
 
   /** Makes the record for such a copy. It takes effect with {@link #adopted}. */
-  public DirectoryRecord recordOfCopy(DirectoryRecord owner, String path) throws IOException {
+  public DirectoryRecord recordOfCopy(DirectoryRecord owner, String path, boolean assumeComplete)
+      throws IOException {
     try (VmFiles directory = placement.open(Path.of(path))) {
-      return records.ofCopy(owner, directory, path);
+      return records.ofCopy(owner, directory, path, assumeComplete);
     }
   }
 

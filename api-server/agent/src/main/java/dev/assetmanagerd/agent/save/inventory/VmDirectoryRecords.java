@@ -128,6 +128,7 @@ public final class VmDirectoryRecords {
       }
       DurableFiles.discard(file);
     }
+    List.copyOf(records.values()).forEach(this::forgetListing);
     List.copyOf(records.values()).forEach(this::recordReboot);
   }
 
@@ -279,13 +280,14 @@ public final class VmDirectoryRecords {
    * Makes a record for a copy of an owner's directory. The copy may be from any moment, so its
    * memory and state are doubted as after a reboot.
    */
-  DirectoryRecord ofCopy(DirectoryRecord claimed, VmFiles copy, String path) throws IOException {
+  DirectoryRecord ofCopy(DirectoryRecord claimed, VmFiles copy, String path, boolean assumeComplete)
+      throws IOException {
     DirectoryRecord owner =
         Optional.ofNullable(records.get(claimed.getIdentity()))
             .filter(known -> known.getInstance().equals(claimed.getInstance()))
             .orElse(claimed);
     VmDirectoryInventory inventory = VmDirectoryInventory.read(copy, owner, List.of());
-    CopyCheck.require(inventory, !copy.file(Manifests.FILE_NAME).origin().isEmpty());
+    CopyCheck.require(inventory, assumeComplete);
     DirectoryRecord.Builder record =
         owner.toBuilder()
             .mergeFrom(begin(copy, path).build())
@@ -312,23 +314,37 @@ public final class VmDirectoryRecords {
     return record.build();
   }
 
-  /**
-   * Lists the files of these directories, which may be copied while the agent is stopped. An absent
-   * one keeps its earlier listing, because its copy may still await adoption.
-   */
+  /** Lists the files of these directories, which may be copied while the agent is stopped. */
   public void recordStop(Set<String> instances) {
     for (DirectoryRecord record : List.copyOf(records.values())) {
       if (instances.contains(record.getInstance())) {
-        try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
-          if (directory.identity().startsWith(record.getIdentity())) {
-            var files = CopyCheck.list(VmDirectoryInventory.read(directory, record, List.of()));
-            var unused =
-                putIf(record.toBuilder().setAtStop(files).build(), Optional.of(record)::equals);
-          }
-        } catch (IOException e) {
-          log.debug("the files of {} are not listed: {}", record.getPath(), e.toString());
+        replaceListing(record, /* stopping= */ true);
+      }
+    }
+  }
+
+  /** A directory that a running agent finds in place can be used, which outdates its listing. */
+  private void forgetListing(DirectoryRecord record) {
+    if (record.hasAtStop()) {
+      replaceListing(record, /* stopping= */ false);
+    }
+  }
+
+  /** An absent or emptied directory keeps its listing, because its copy may await adoption. */
+  private void replaceListing(DirectoryRecord record, boolean stopping) {
+    try (VmFiles directory = placement.open(Path.of(record.getPath()))) {
+      if (directory.identity().startsWith(record.getIdentity())
+          && directory.find(Manifests.FILE_NAME).isPresent()) {
+        DirectoryRecord.Builder next = record.toBuilder().clearAtStop();
+        if (stopping) {
+          CopyCheck.list(directory, record).ifPresent(next::setAtStop);
+        }
+        if (next.hasAtStop() || record.hasAtStop()) {
+          var unused = putIf(next.build(), Optional.of(record)::equals);
         }
       }
+    } catch (IOException e) {
+      log.debug("the files of {} are not listed: {}", record.getPath(), e.toString());
     }
   }
 
@@ -602,6 +618,7 @@ public final class VmDirectoryRecords {
       if (fingerprint.equals(lastSeen.get(record.getIdentity()))
           || (!(fingerprint instanceof NoSuchFileException) && !isGone(record))) {
         seen.put(record.getIdentity(), fingerprint);
+        forgetListing(record);
         if (absent.remove(record.getIdentity()) != null) {
           readers.begun(record);
         }
