@@ -230,6 +230,12 @@ public final class StoreOwnership {
     }
   }
 
+  /** Like {@link #require}, but also notices a store that was swapped since the last poll. */
+  void requireSameStore() throws IOException {
+    identity.check();
+    require();
+  }
+
   /**
    * Reads the markers, and marks the cluster's store if it has none. Returns the {@link #refusal},
    * or why this node has the wrong store. Blocks.

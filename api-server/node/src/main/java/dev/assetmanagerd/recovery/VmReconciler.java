@@ -288,7 +288,7 @@ public final class VmReconciler implements LeaderJob {
       return report;
     }
     if (!dryRun) {
-      ownership.require();
+      ownership.requireSameStore();
     }
     String tenure = ownership.tenure();
     VmReconciliation run =
@@ -374,7 +374,7 @@ public final class VmReconciler implements LeaderJob {
   Batch reconcileNext(VmReconciliation run, VmRecoveryScan scan) throws IOException {
     Map<String, List<RecoveryRecordFiles.Name>> part = scan.list(run.files);
     if (!run.options.dryRun() && !ownership.isRecovering()) {
-      ownership.require();
+      ownership.requireSameStore(); // the listing of another store would hide newer records
     }
     List<VmReconciliation.Result> unchanged = run.unchanged(part);
     unchanged.forEach(result -> part.remove(result.name()));

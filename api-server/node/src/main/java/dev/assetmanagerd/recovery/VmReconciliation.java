@@ -381,15 +381,26 @@ final class VmReconciliation {
     return remaining;
   }
 
-  /** Returns the damaged records that may be newer than the VM. The others are not needed. */
+  /**
+   * Returns the damaged records that may be newer than the VM. The others are not needed.
+   *
+   * <p>The name of such a record shows that the registry is outdated, and it may need any blob once
+   * somebody restores it. So it protects the store as a readable one would.
+   */
   private List<RecoveryRecordFiles.Name> quarantine(
       List<RecoveryRecordFiles.Name> damaged, VmVersionVector known) throws IOException {
+    List<RecoveryRecordFiles.Name> newer =
+        damaged.stream().filter(file -> !known.includes(file.version())).toList();
+    // Each reconciliation finds it again. Renewing the hold would keep every later save as well.
+    if (!newer.isEmpty() && !options.dryRun() && !ownership.keepsOrphans()) {
+      ownership.keepOrphans(true);
+    }
     for (RecoveryRecordFiles.Name file : damaged) {
       if (!options.dryRun() && (options.skipDamaged() || known.includes(file.version()))) {
         files.quarantine(file);
       }
     }
-    return damaged.stream().filter(file -> !known.includes(file.version())).toList();
+    return newer;
   }
 
   private boolean isAtomic() {

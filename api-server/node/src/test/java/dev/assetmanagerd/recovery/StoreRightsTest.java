@@ -1,6 +1,7 @@
 package dev.assetmanagerd.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -22,6 +23,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,25 +58,55 @@ class StoreRightsTest {
           11 | start look reconcile start                   | yes yes no  no  no  yes
           11 | start look reconcile rollback                | yes yes yes no  no  yes
           11 | start look reconcile rollback collection-off | yes yes yes no  no  yes
+          11 | start look damaged-newer-record reconcile    | yes yes yes no  no  yes
           11 | start look reconcile restore                 | yes yes no  no  no  no
           11 | start look reconcile recovery                | yes yes no  no  no  no
           11 | start look reconcile other-owner look        | yes yes no  no  no  no
           11 | start look reconcile other-store look        | no  no  yes yes yes no
           11 | start look reconcile other-store start       | no  no  no  no  no  no
+          11 | start look other-store refused-reconcile     | no  no  no  no  no  no
           11 | other-owner start                            | yes no  no  no  no  no
           7  | start                                        | yes yes yes yes yes yes
           7  | start collection-off                         | yes yes yes yes no  yes
           7  | other-owner start                            | yes no  no  no  no  no
           """)
   void rightsFollowFromTheHistory(int level, String history, String answers) throws IOException {
+    live(level, history);
+
+    assertThat(answers()).isEqualTo(answers.replaceAll(" +", " "));
+  }
+
+  @Test
+  void storeThatIsSwappedDuringAReconciliationEndsIt() throws IOException {
+    live(11, "start look");
+    VmReconciliation run = records.reconciler().begin(VmReconciliation.Options.ROUTINE);
+    var scan = new VmRecoveryScan(processes.get(0).node.registry(), 0);
+    take("other-store");
+
+    assertThatThrownBy(() -> records.reconciler().reconcileNext(run, scan))
+        .hasMessageContaining("wrong store");
+  }
+
+  @Test
+  void rollbackThatIsFoundWhileTheRightsAreReadAllowsNoPurge() throws IOException {
+    live(11, "start look damaged-newer-record");
+    registry.reportRowsTo(
+        afterFirstRead -> {
+          registry.reportRowsTo(rows -> {});
+          assertThat(passes(() -> take("reconcile"))).isTrue();
+        });
+
+    assertThat(records.reconciler().deletionRights(true))
+        .isEqualTo(new DeletionRights(true, true, true));
+  }
+
+  private void live(int level, String history) throws IOException {
     LocalRegistry.raise(directory.resolve("registry.db"), level);
     registry = new LocalRegistry(directory.resolve("registry.db"));
     store = SharedDirectoryBlobStore.open(directory.resolve("blobs"), "n1");
     for (String step : history.split(" ", -1)) {
       take(step);
     }
-
-    assertThat(answers()).isEqualTo(answers.replaceAll(" +", " "));
   }
 
   private void take(String step) throws IOException {
@@ -83,6 +115,13 @@ class StoreRightsTest {
       case "restore" -> start("restored");
       case "look" -> ownership.look();
       case "reconcile" -> records.reconciler().reconcileOnce();
+      case "refused-reconcile" -> assertThat(passes(() -> take("reconcile"))).isFalse();
+      case "damaged-newer-record" ->
+          store
+              .files()
+              .put(
+                  ".notes/vms/%02x/web@%019d".formatted(RecoveryRecordFiles.partOf("web"), 7),
+                  new byte[] {1});
       case "rollback" -> ownership.keepOrphans(true);
       case "recovery" -> ownership.takeOver("a recovery is running");
       case "collection-off" -> collects = false;
