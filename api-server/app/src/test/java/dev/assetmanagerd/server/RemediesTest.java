@@ -405,27 +405,6 @@ class RemediesTest extends VmFixture {
   }
 
   @Test
-  void saveSucceedsOnceACheckpointIsRemoved() throws Exception {
-    TestAgent agent = agent("kept");
-    createVm(agent, "checkpoints", "");
-    begin(agent, "checkpoints", "one");
-    System.setProperty("assetmanagerd.maxSaves", "3"); // the first head counts too
-    try {
-      save(agent, "checkpoints", ", 'checkpoint': 'first'");
-      save(agent, "checkpoints", ", 'checkpoint': 'second'");
-      Files.writeString(vm(agent, "one/disk"), "work");
-      String third = ", 'checkpoint': 'third'" + RELEASE;
-      assertRefused(ErrorReason.TOO_MANY_CHECKPOINTS, call(agent, "Save", "checkpoints", third));
-
-      node.run("vm", "update", "checkpoints", "--remove-checkpoint=first");
-      save(agent, "checkpoints", third);
-    } finally {
-      System.clearProperty("assetmanagerd.maxSaves");
-    }
-    assertThat(begin(agent, "checkpoints", "two")).isEqualTo("boot work");
-  }
-
-  @Test
   void copyIsRecognisedAfterItsPrepareHasDroppedTheMemory() throws Exception {
     TestAgent agent = agent("dropped");
     createVm(agent, "dropped", ", 'monitor': 'firecracker 1.16'");

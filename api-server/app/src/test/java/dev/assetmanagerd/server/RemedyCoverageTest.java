@@ -33,6 +33,7 @@ class RemedyCoverageTest {
           entry("SAVE_PENDING", "VmCallsTest#forkAtANodeHasTheAcceptedSaveOrSaysThatItMayNot"),
           entry("STORE_FULL", "PendingSnapshotsTest#snapshotWaitsForAFullStore"),
           entry("STORE_NOT_OWNED", "WrongStoreTest#foreignStoreIsRefusedEvenIfItHasTheSameBlobs"),
+          entry("TOO_MANY_CHECKPOINTS", "CheckpointLimitTest#saveSucceedsOnceACheckpointIsRemoved"),
           entry(
               "UPGRADE_NEEDED",
               "DataDirectoryOfAnOlderProgramTest#nodeKeepsTheOldLevelUntilTheOperatorRaisesIt"),
