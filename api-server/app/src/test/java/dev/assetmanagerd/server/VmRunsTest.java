@@ -200,6 +200,9 @@ class VmRunsTest extends VmFixture {
       assertThat(reason(call(agent, "Await", "rotten", which))).isEqualTo("SAVE_DAMAGED");
     }
     ok(call(agent, "Await", "rotten", ", 'releaseOnly': true"));
+    agent.close();
+    Files.delete(agent.directory.resolve("snapshots/" + id)); // only the claim still names it
+    assertThat(reason(call(agent.start(), "Await", "rotten", ""))).isEqualTo("SAVE_DAMAGED");
   }
 
   @Test

@@ -67,14 +67,10 @@ public record SaveAndReleaseWaiter(
     Optional<Publication> save = lastSave(name, entry -> entry.getSet().getId().equals(id));
     save.filter(one -> durableSince(one).isEmpty()).ifPresent(this::awaitIfPending);
     VmResponse.Builder response = afterRelease(name);
-    if (!save.map(one -> confirms(response.getVm(), one)).orElse(lists(response.getVm(), id))) {
+    if (!save.map(one -> confirms(response.getVm(), one))
+        .orElseGet(() -> keepsIntact(response.getVm(), id))) {
       throw unconfirmed(name, id);
     }
-    // A restore may have given the VM another head, which says nothing about these bytes.
-    String durable = save.flatMap(this::durableSince).map(one -> one.getSet().getId()).orElse(id);
-    response.getVm().getSavesList().stream()
-        .filter(one -> one.getId().equals(durable))
-        .forEach(SaveAndReleaseWaiter::requireIntact);
     return response;
   }
 
@@ -104,7 +100,7 @@ public record SaveAndReleaseWaiter(
             .getSet();
     if (claim.isPresent()
         ? claim.get().getSaveNumber() > seen.getSaveNumber()
-            && !lists(vm, claim.get().getLastSave())
+            && !keepsIntact(vm, claim.get().getLastSave())
         : stranger
             || ownership.history(name, given.isEmpty() ? 0 : seen.getClaim()).getCutShort()) {
       throw unconfirmed(name, claim.map(Claim::getLastSave).orElse(""));
@@ -117,11 +113,11 @@ public record SaveAndReleaseWaiter(
 
   /** Whether the cluster has registered a save, or a later one of the same run. */
   private boolean confirms(Vm vm, Publication accepted) {
-    if (accepted.hasSave() && lists(vm, accepted.getToken())) {
+    if (accepted.hasSave() && keepsIntact(vm, accepted.getToken())) {
       return true; // even if it was discarded too late
     }
     Publication save = durableSince(accepted).orElseThrow(() -> UploadQueue.discarded(accepted));
-    if (lists(vm, save.getSet().getId())) {
+    if (keepsIntact(vm, save.getSet().getId())) {
       return true;
     }
     ClaimHistory history = ownership.history(vm.getName(), save.getSet().getClaim());
@@ -145,8 +141,12 @@ public record SaveAndReleaseWaiter(
     return save.hasSave() && List.of(ofClaim(claim), ofRun(claim, save.getRun())).contains(token);
   }
 
-  private static boolean lists(Vm vm, String id) {
-    return vm.getSavesList().stream().anyMatch(save -> save.getId().equals(id));
+  /** Throws if the VM has the save, but damaged: after a restore, the head does not show that. */
+  private static boolean keepsIntact(Vm vm, String id) {
+    Optional<Save> save =
+        vm.getSavesList().stream().filter(one -> one.getId().equals(id)).findAny();
+    save.ifPresent(SaveAndReleaseWaiter::requireIntact);
+    return save.isPresent();
   }
 
   private StatusRuntimeException unconfirmed(String name, String id) throws IOException {
