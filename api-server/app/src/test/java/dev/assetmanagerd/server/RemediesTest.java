@@ -390,11 +390,16 @@ class RemediesTest extends VmFixture {
     }
     String work = saved ? "grown again" : "a disk that has grown since its prepare";
     Files.writeString(vm(agent, "own/disk"), work);
-    moveByCopy(agent, "own");
+    assertThat(exec("cp", "-a", vm(agent, "own").toString(), vm(agent, "good").toString()))
+        .isZero();
+    assertCopyRefused(agent, name, COMPLETE, "true", "rename or unmount the original");
+    Files.move(vm(agent, "own"), vm(agent, "renamed"));
 
     assertCopyRefused(agent, name, "", "true", "--assume-complete");
     assertCopyRefused(agent, name, COMPLETE, "rm disk", "is missing");
     assertCopyRefused(agent, name, COMPLETE, "truncate -s 4 disk", "but the original had");
+    String shared = "chmod u+w vmlinux && truncate -s -1 vmlinux";
+    assertCopyRefused(agent, name, COMPLETE, shared, "but the original had");
 
     agent.run("set", "publish", vm(agent, "bad").toString(), "disk", "--id=" + name + ".rest");
     ok(agent.prepare(name + ".rest"));

@@ -320,6 +320,9 @@ public final class HostVmCalls {
     if (claim == null || !directories.isCopyOf(claim.getDirectory(), path)) {
       return false;
     }
+    if (directories.current(claim.getDirectory()).isPresent()) {
+      throw OwnershipErrors.originalRemains(claim);
+    }
     DirectoryRecord copy =
         directories.recordOfCopy(claim.getDirectory(), path, request.getAssumeComplete());
     ownership.moveTo(claim, copy); // first, because a start restores the record from the claim

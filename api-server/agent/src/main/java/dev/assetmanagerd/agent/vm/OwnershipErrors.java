@@ -61,6 +61,12 @@ final class OwnershipErrors {
             .formatted(claim.getName(), claim.getDirectory().getPath()));
   }
 
+  static StatusRuntimeException originalRemains(Claim claim) {
+    return ErrorReason.DIRECTORY_UNUSABLE.error(
+        "directory: this is a copy of \"%s\", which still owns the VM. Stop the guest, and compare the two. If they match, rename or unmount the original, and repeat the call with assume_complete (--assume-complete)"
+            .formatted(claim.getDirectory().getPath()));
+  }
+
   static StatusRuntimeException lastSaveMissing(Claim claim) {
     return ErrorReason.SAVE_LOST.addTo(
         ApiErrors.dataLoss(

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.agent.save.inventory;
 
+import com.google.common.collect.Lists;
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.agent.save.inventory.VmFileInfo.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -8,12 +9,15 @@ import dev.assetmanagerd.agent.v1.DirectoryRecord.Listing;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
+import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Decides whether a copy may replace a VM's directory. The agent can tell that a copy is complete
@@ -48,7 +52,7 @@ final class CopyCheck {
     if (doubt.isEmpty()) {
       return;
     }
-    requireSavedDisks(copy);
+    requireSavedFiles(copy);
     if (!assumeComplete) {
       throw ErrorReason.DIRECTORY_UNUSABLE.error(
           "directory: this copy may be incomplete or outdated: %s. Compare it with the original, and copy that again if they differ. If you are sure that it lacks nothing, set assume_complete (--assume-complete)"
@@ -80,29 +84,40 @@ final class CopyCheck {
   }
 
   /** Whatever the caller says, a copy must not undo the last save or prepare. */
-  private static void requireSavedDisks(VmDirectoryInventory copy) {
+  private static void requireSavedFiles(VmDirectoryInventory copy) {
     DirectoryRecord record = copy.record();
-    for (String disk : copy.recordedDisks()) {
-      Optional<SetFile> file = JournalMessages.file(record.getLast(), disk);
-      Placed stamp = record.getPublishedOrDefault(disk, record.getPlacedMap().get(disk));
-      // A disk that the last save has omitted may have been deleted.
+    for (String name : filesOfNextSave(copy)) {
+      Optional<SetFile> file = JournalMessages.file(record.getLast(), name);
+      Placed stamp = record.getPublishedOrDefault(name, record.getPlacedMap().get(name));
+      // A file that the last save has omitted may have been deleted.
       if (stamp == null || (file.isEmpty() && record.getSequence() > 0)) {
         continue;
       }
       long bytes = file.map(one -> Math.max(one.getSizeBytes(), one.getExtendToBytes())).orElse(0L);
-      Optional<String> fault = faultOf(copy, disk, stamp, bytes);
+      Optional<String> fault = faultOf(copy, name, stamp, bytes);
       if (fault.isPresent()) {
         throw ErrorReason.DIRECTORY_UNUSABLE.error(
             "directory: this copy is incomplete or outdated: %s %s. Copy the original again while the agent is stopped. If you cannot, \"set publish\" stores these files as they are, and \"vm release NAME\" continues from the VM's last save"
-                .formatted(ApiErrors.quoted(disk), fault.get()),
-            Map.of("file", disk));
+                .formatted(ApiErrors.quoted(name), fault.get()),
+            Map.of("file", name));
       }
     }
   }
 
+  /** A save reads the disks, and also a read-only file that is present and has changed. */
+  private static Set<String> filesOfNextSave(VmDirectoryInventory copy) {
+    Set<String> names = new TreeSet<>(copy.files().keySet());
+    names.retainAll(
+        Lists.transform(copy.record().getLast().getVariant().getFilesList(), SetFile::getName));
+    names.removeAll(copy.vmmFiles());
+    names.remove(VmSettingsFile.NAME); // edits often shorten it
+    names.addAll(copy.recordedDisks());
+    return names;
+  }
+
   private static Optional<String> faultOf(
-      VmDirectoryInventory copy, String disk, Placed saved, long bytes) {
-    VmFileInfo file = copy.files().get(disk);
+      VmDirectoryInventory copy, String name, Placed saved, long bytes) {
+    VmFileInfo file = copy.files().get(name);
     if (file == null) {
       return Optional.of("is missing");
     }

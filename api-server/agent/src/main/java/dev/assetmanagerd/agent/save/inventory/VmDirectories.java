@@ -44,15 +44,14 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
   }
 
   /**
-   * Whether a path holds a copy of an owner's directory, which itself is gone. A copy has other
-   * inodes, so only its manifest shows where it comes from.
+   * Whether a path holds a copy of an owner's directory. A copy has other inodes, so only its
+   * manifest shows where it comes from.
    */
   public boolean isCopyOf(DirectoryRecord owner, String path) throws IOException {
     try (VmFiles directory = placement.open(Path.of(path))) {
       VmFile manifest = directory.find(Manifests.FILE_NAME).orElse(null);
       if (manifest == null
-          || records.find(directory).filter(DirectoryRecord::hasPrepared).isPresent()
-          || current(owner).isPresent()) {
+          || records.find(directory).filter(DirectoryRecord::hasPrepared).isPresent()) {
         return false;
       }
       // Several directories can come from one set, but each prepare writes its own manifest.
