@@ -197,7 +197,7 @@ public final class RecoveryRecordWriter implements LeaderJob {
 
   /** Returns when the store has the present list. */
   public void putRevocations() throws IOException {
-    ownership.require();
+    ownership.requireSameStore(); // another cluster would adopt the list, and lose its own
     ownership
         .recoveryRecords()
         .put(

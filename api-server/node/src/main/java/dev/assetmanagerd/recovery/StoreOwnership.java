@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,12 +60,18 @@ public final class StoreOwnership {
   /** Counts while the registry has no decision, as below format level 8. */
   private volatile String ownFinding = "";
 
+  /** How often this node has lost its store or got it back. Odd while it is lost. */
+  private final AtomicInteger lapses = new AtomicInteger();
+
   private volatile boolean mayRefuse;
   private volatile boolean displaced;
   private volatile @Nullable Reading reading;
 
   /** A marker that this process has recorded, but not yet written. Guarded by this. */
   private String unwritten = "";
+
+  /** Guarded by this. */
+  private boolean keptOnce;
 
   public StoreOwnership(
       NodeContext node,
@@ -97,6 +104,8 @@ public final class StoreOwnership {
   private void updateHint() {
     try {
       mayRefuse = refusal().isPresent();
+      boolean lost = mayRefuse || identity.mismatch().isPresent();
+      lapses.updateAndGet(count -> (count % 2 == 1) == lost ? count : count + 1);
     } catch (RegistryException e) {
       log.debug("the registry cannot be read", e);
     }
@@ -179,9 +188,12 @@ public final class StoreOwnership {
         : "";
   }
 
-  /** Changes with each move and each takeover. */
+  /**
+   * Changes whenever the store may have missed a change of this cluster, or got one of another:
+   * with each move and each takeover, and when this node loses the store or gets it back.
+   */
   String tenure() {
-    return storeId() + "/" + recorded().map(StoreOwner::getMarker).orElse("");
+    return storeId() + "/" + recorded().map(StoreOwner::getMarker).orElse("") + "/" + lapses.get();
   }
 
   boolean isRecovering() {
@@ -252,6 +264,7 @@ public final class StoreOwnership {
     if (!(hasMarker(state) && state.getMarker().equals(unwritten))
         && identity.check().isPresent()) {
       reading = null;
+      updateHint();
       return markers.owner().isEmpty() && identity.isClusterUnused()
           ? adopt(state)
           : identity.mismatch();
@@ -354,6 +367,7 @@ public final class StoreOwnership {
 
   /**
    * Each new sign of an outdated registry renews the time of the recovery, at most once a second.
+   * Call it before anything that removes the sign, because it throws if the hold is not recorded.
    */
   public synchronized void keepOrphans(boolean keep) {
     StoreOwner old = recorded().orElse(null);
@@ -365,7 +379,20 @@ public final class StoreOwnership {
     if (!old.getRecovering() && old.getRecoveredAt() < clock.instant().getEpochSecond()) {
       next.clearRecoveredAt();
     }
-    record(old, next, false);
+    if (!record(old, next, false).getKeepsOrphans() && keep) {
+      throw ApiErrors.unavailable("the owner of the store has just changed; try again");
+    }
+  }
+
+  /**
+   * For a sign that each reconciliation finds again. Renewing the hold each time would keep every
+   * later save as well, and another rollback needs another process.
+   */
+  synchronized void keepOrphansOnce() {
+    if (!keptOnce || !keepsOrphans()) {
+      keepOrphans(true);
+      keptOnce = true;
+    }
   }
 
   boolean hasMarker(StoreOwner owner) {

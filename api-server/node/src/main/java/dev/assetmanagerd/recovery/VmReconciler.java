@@ -358,6 +358,9 @@ public final class VmReconciler implements LeaderJob {
   /** Adds the revocations that are newer than the registry, or that an earlier cluster wrote. */
   void mergeRevocations(RecoveryRecordFiles files) throws IOException {
     for (Revocations stored : files.revocations(this::isUnmerged)) {
+      if (!ownership.isRecovering()) {
+        ownership.requireSameStore();
+      }
       registry.proposeInTerm(
           0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(stored)));
     }

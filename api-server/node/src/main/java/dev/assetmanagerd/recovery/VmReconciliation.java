@@ -148,10 +148,10 @@ final class VmReconciliation {
       stored = files.of(name);
     }
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+      if (!isSettled(name, stored)) {
+        registry.awaitLinearizable(); // this node may simply lag
+      }
       if (!options.thorough()) {
-        if (!isSettled(name, stored)) {
-          registry.awaitLinearizable(); // this node may simply lag
-        }
         if (isSettled(name, stored)) {
           return new Result(name, stored);
         }
@@ -255,6 +255,9 @@ final class VmReconciliation {
     VmNote merged = released(saves.withIntactCheckpoints(complete), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
+      if (advanced) {
+        ownership.keepOrphans(true); // an outdated registry may lack images too
+      }
       commit(
           advanced
               ? FormerBlobs.merged(
@@ -262,9 +265,6 @@ final class VmReconciliation {
               : state,
           !states.contains(merged),
           ours.map(VmNote::getSequence).orElse(0L));
-      if (advanced) {
-        ownership.keepOrphans(true); // an outdated registry may lack images too
-      }
     }
     return new Result(
         name,
@@ -391,9 +391,8 @@ final class VmReconciliation {
       List<RecoveryRecordFiles.Name> damaged, VmVersionVector known) throws IOException {
     List<RecoveryRecordFiles.Name> newer =
         damaged.stream().filter(file -> !known.includes(file.version())).toList();
-    // Each reconciliation finds it again. Renewing the hold would keep every later save as well.
-    if (!newer.isEmpty() && !options.dryRun() && !ownership.keepsOrphans()) {
-      ownership.keepOrphans(true);
+    if (!newer.isEmpty() && !options.dryRun()) {
+      ownership.keepOrphansOnce();
     }
     for (RecoveryRecordFiles.Name file : damaged) {
       if (!options.dryRun() && (options.skipDamaged() || known.includes(file.version()))) {

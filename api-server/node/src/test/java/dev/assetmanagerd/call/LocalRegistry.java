@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
   private final List<Command> applied = new ArrayList<>();
   private long wallMillis = 1_700_000_000_000L;
   private volatile IntConsumer rowCounts = rows -> {};
+  private Consumer<Command> afterCommand = command -> {};
   private long readingMillis;
   private long index;
   private long term;
@@ -143,6 +145,7 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
     Command stamped = stamped(command);
     List<Outcome> outcomes = apply(List.of(stamped));
     applied.add(stamped);
+    afterCommand.accept(stamped);
     return CompletableFuture.completedFuture(new CommittedOutcome(outcomes.get(0), index));
   }
 
@@ -220,6 +223,11 @@ public final class LocalRegistry implements ReplicatedRegistry, AutoCloseable {
           rowCounts.accept(view.context().sql.takeLongestList());
           return result;
         });
+  }
+
+  /** Lets a test fail the cluster between two commands. */
+  public synchronized void afterEachCommand(Consumer<Command> action) {
+    afterCommand = action;
   }
 
   /** After each read, reports the most rows that one of its statements has loaded. */

@@ -8,9 +8,13 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.feature.TestContext;
+import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.StoreOwner;
+import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.BlobRef;
+import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -62,7 +66,10 @@ class StoreRightsTest {
           11 | start look reconcile restore                 | yes yes no  no  no  no
           11 | start look reconcile recovery                | yes yes no  no  no  no
           11 | start look reconcile other-owner look        | yes yes no  no  no  no
-          11 | start look reconcile other-store look        | no  no  yes yes yes no
+          11 | start look reconcile other-store look        | no  no  no  no  no  no
+          11 | start look reconcile usurper-comes-and-goes  | yes yes no  no  no  yes
+          11 | start look reconcile other-store-for-a-while | yes yes no  no  no  yes
+          11 | start look crash-after-merge start reconcile | yes yes yes no  no  yes
           11 | start look reconcile other-store start       | no  no  no  no  no  no
           11 | start look other-store refused-reconcile     | no  no  no  no  no  no
           11 | other-owner start                            | yes no  no  no  no  no
@@ -100,6 +107,46 @@ class StoreRightsTest {
         .isEqualTo(new DeletionRights(true, true, true));
   }
 
+  @Test
+  void revocationsAreNotMergedFromAStoreThatWasJustSwapped() throws IOException {
+    Revocations foreign = Revocations.newBuilder().setSequence(Long.MAX_VALUE).build();
+    live(11, "start look other-store");
+    RecoveryRecordFiles files = ownership.recoveryRecords();
+    files.put(foreign);
+
+    assertThatThrownBy(() -> records.reconciler().mergeRevocations(files))
+        .hasMessageContaining("wrong store");
+    assertThat(registry.countApplied(Command.KindCase.REVOKE)).isZero();
+  }
+
+  @Test
+  void revocationsAreNotWrittenToAStoreThatWasJustSwapped() throws IOException {
+    live(11, "start look other-store");
+
+    assertThatThrownBy(records::putRevocations).hasMessageContaining("wrong store");
+  }
+
+  @Test
+  void damagedRecordExtendsAnEarlierHoldOnce() throws IOException {
+    live(11, "start look rollback start damaged-newer-record reconcile");
+    records.reconciler().reconcileAll(false);
+
+    assertThat(holdRenewals()).isEqualTo(2);
+  }
+
+  @Test
+  void holdThatLosesToAnotherChangeOfTheOwnerFails() throws IOException {
+    live(11, "start look");
+    StoreOwner old = ownership.recorded().orElseThrow();
+    registry.reportRowsTo(
+        afterFirstRead -> {
+          registry.reportRowsTo(rows -> {});
+          ownership.record(old, old.toBuilder().setRefusal("another node was first"), false);
+        });
+
+    assertThatThrownBy(() -> take("rollback")).hasMessageContaining("try again");
+  }
+
   private void live(int level, String history) throws IOException {
     LocalRegistry.raise(directory.resolve("registry.db"), level);
     registry = new LocalRegistry(directory.resolve("registry.db"));
@@ -122,6 +169,21 @@ class StoreRightsTest {
               .put(
                   ".notes/vms/%02x/web@%019d".formatted(RecoveryRecordFiles.partOf("web"), 7),
                   new byte[] {1});
+      case "usurper-comes-and-goes" -> {
+        take("other-owner");
+        take("look");
+        markers().delete(markers().owner().orElseThrow());
+        take("look");
+      }
+      case "other-store-for-a-while" -> {
+        String own = markers().owner().orElseThrow();
+        take("other-store");
+        take("look");
+        markers().delete("");
+        markers().put(own, "this cluster", "");
+        take("look");
+      }
+      case "crash-after-merge" -> crashAfterMerge();
       case "rollback" -> ownership.keepOrphans(true);
       case "recovery" -> ownership.takeOver("a recovery is running");
       case "collection-off" -> collects = false;
@@ -136,6 +198,27 @@ class StoreRightsTest {
       }
       default -> throw new AssertionError(step);
     }
+  }
+
+  private void crashAfterMerge() throws IOException {
+    VmNote.Builder newer = VmNote.newBuilder().setName("web").setSequence(7);
+    newer.getRecordBuilder().setDeleted(true).getOptionsBuilder().clear();
+    ownership.recoveryRecords().put(newer.build());
+    registry.afterEachCommand(
+        command -> {
+          if (command.hasMergeVm()) {
+            assertThat(passes(() -> take("no-leader"))).isTrue();
+          }
+        });
+    take("refused-reconcile");
+    registry.failWith(null);
+  }
+
+  private long holdRenewals() {
+    return registry.applied().stream()
+        .map(command -> command.getSetStoreOwner().getNext())
+        .filter(owner -> owner.getKeepsOrphans() && owner.getRecoveredAt() == 0)
+        .count();
   }
 
   private StoreOwnerMarkers markers() throws IOException {
