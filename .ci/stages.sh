@@ -67,7 +67,7 @@ stage_coverage() {
   local module options=()
   [[ -e $work/measured-quick ]] || stage_quick
   [[ -e $work/measured-slow ]] || stage_slow
-  for module in raft-statemachine storage{,/base} api-server/{rpc,client,cli,common,host,agent,node,app}; do
+  for module in raft-statemachine storage{,/base} api-server/{rpc,shared,cli,common,host,agent,node,app}; do
     options+=(--classfiles "$module/target/classes" --sourcefiles "$module/src/main/java")
   done
   java -jar "$tools/jacoco/org.jacoco.cli-nodeps.jar" report "$work/jacoco.exec" "${options[@]}" --quiet \

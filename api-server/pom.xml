@@ -16,7 +16,7 @@
 
   <modules>
     <module>rpc</module>
-    <module>client</module>
+    <module>shared</module>
     <module>cli</module>
     <module>common</module>
     <module>host</module>

@@ -23,7 +23,7 @@ class ConcurrentTestsTest {
 
   @Test
   void slowTestsThatChangeTheWholeProcessAreTagged() throws IOException {
-    Map<String, String> helpers = sources("test", "app", "client", "common", "host", "node");
+    Map<String, String> helpers = sources("test", "app", "shared", "common", "host", "node");
     helpers.keySet().removeIf(name -> name.endsWith("Test"));
     Pattern changes = orUsesHelperThatMatches(CHANGES_THE_PROCESS, helpers);
 
@@ -39,7 +39,7 @@ class ConcurrentTestsTest {
 
   @Test
   void agentsAndNodesOfOneProcessShareNoLimits() throws IOException {
-    Map<String, String> classes = sources("main", "agent", "client", "common", "host", "node");
+    Map<String, String> classes = sources("main", "agent", "shared", "common", "host", "node");
     assertThat(classes).containsKey("PackThreads");
 
     classes.values().removeIf(source -> !STATIC_LIMIT.matcher(source).find());

@@ -52,7 +52,7 @@ final class ErrorTextTest {
             "../../storage/base",
             "../../raft-statemachine",
             "../rpc",
-            "../client",
+            "../shared",
             "../cli",
             "../common",
             "../host",

@@ -8,9 +8,9 @@
     <version>0.4.0-SNAPSHOT</version>
   </parent>
 
-  <artifactId>assetmanagerd-client</artifactId>
-  <name>assetmanagerd :: api-server :: client</name>
-  <description>Calls a cluster, and knows the formats of sets, packs and certificates</description>
+  <artifactId>assetmanagerd-client</artifactId> <!-- the name of its jar in every release -->
+  <name>assetmanagerd :: api-server :: shared</name>
+  <description>What servers and the command line share: calls to a cluster, errors, and the formats of sets, packs, archives and certificates</description>
 
   <properties>
     <test.forks>1</test.forks> <!-- starting more JVMs costs more than these few tests -->
