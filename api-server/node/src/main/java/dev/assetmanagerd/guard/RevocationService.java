@@ -35,6 +35,7 @@ public record RevocationService(RegistryAccess registry, RecoveryRecordWriter re
   private Revocations revoke(CallScope scope, RevokeRequest request) {
     check(request);
     scope.asksFor(request);
+    recoveryRecords.refreshRevocations();
     var unused =
         registry.proposeAndWait(
             scope,

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import com.google.common.primitives.Longs;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.erasure.StoredMessages;
 import dev.assetmanagerd.log.v1.VmNote;
@@ -13,6 +14,7 @@ import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -159,13 +161,14 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
         });
   }
 
-  /** Stores the list unless the store has it, and deletes older ones. */
-  void put(Revocations revocations) throws IOException {
+  /** Stores the list unless the store has it. Returns the lists that were there before. */
+  @CanIgnoreReturnValue
+  List<Name> put(Revocations revocations) throws IOException {
     List<Name> names = list(REVOKED);
     if (names.stream().noneMatch(name -> name.sequence() == revocations.getSequence())) {
       put(numbered(REVOKED, revocations.getSequence()), revocations);
     }
-    deleteBefore(names, revocations.getSequence());
+    return names;
   }
 
   void deleteBefore(List<Name> names, long sequence) throws IOException {
@@ -188,8 +191,12 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
   List<Revocations> revocations(LongPredicate wanted) throws IOException {
     List<Revocations> lists = new ArrayList<>();
     for (Name name : list(REVOKED)) {
-      if (wanted.test(name.sequence())) {
-        read(name, Revocations.getDefaultInstance()).ifPresent(lists::add);
+      try {
+        if (wanted.test(name.sequence())) {
+          read(name, Revocations.getDefaultInstance()).ifPresent(lists::add);
+        }
+      } catch (NoSuchFileException replaced) {
+        // The node that deleted it had merged it.
       }
     }
     return lists;

@@ -195,14 +195,36 @@ public final class RecoveryRecordWriter implements LeaderJob {
                 .flatMap(any -> new ReplacedSaves(view.context()).recordOf(name)));
   }
 
-  /** Returns when the store has the present list. */
+  /**
+   * Call it before changing the revocations, because this process's first merge would revert an
+   * undo. Waits only a moment, and leaves any failure to the leader.
+   */
+  public void refreshRevocations() {
+    if (!reconciler.hasMergedRevocations() && ownership.recorded().isPresent()) {
+      Future<?> merged =
+          Threads.submit(
+              forCalls,
+              () -> {
+                ownership.require();
+                reconciler.mergeRevocations(ownership.recoveryRecords());
+                return true;
+              });
+      Await.failure(merged, SHORT_WAIT)
+          .ifPresent(why -> log.debug("the store's revocations are merged later", why));
+      merged.cancel(false);
+    }
+  }
+
+  /** Returns when the store has the present list. Deletes older ones once they are merged. */
   public void putRevocations() throws IOException {
     ownership.requireSameStore(); // another cluster would adopt the list, and lose its own
-    ownership
-        .recoveryRecords()
-        .put(
-            registry.<Revocations>readLinearizableAndWait(
-                registry.deadline(), view -> RevocationHandler.all(view.context())));
+    boolean merged = reconciler.hasMergedRevocations();
+    Revocations present = reconciler.revocations();
+    RecoveryRecordFiles files = ownership.recoveryRecords();
+    List<RecoveryRecordFiles.Name> earlier = files.put(present);
+    if (merged) {
+      files.deleteBefore(earlier, present.getSequence());
+    }
   }
 
   /**

@@ -130,6 +130,8 @@ public final class VmReconciler implements LeaderJob {
   /** The earliest time of a repetition, unless records may be arriving after a recovery. */
   private volatile Deadline rested = Deadlines.after(Duration.ZERO);
 
+  private volatile boolean mergedRevocations;
+
   // For the job's thread.
   private String scheduled = "";
   private Duration pause = Duration.ZERO;
@@ -355,15 +357,35 @@ public final class VmReconciler implements LeaderJob {
     }
   }
 
-  /** Adds the revocations that are newer than the registry, or that an earlier cluster wrote. */
+  /**
+   * Adds the revocations that the registry may lack. A rolled-back registry can overtake the
+   * sequence number of a list that it has lost. That needs a restart, so the first time, this goes
+   * by the content of the lists. It then also reverts an undo that never reached the store.
+   */
   void mergeRevocations(RecoveryRecordFiles files) throws IOException {
-    for (Revocations stored : files.revocations(this::isUnmerged)) {
-      if (!ownership.isRecovering()) {
-        ownership.requireSameStore();
-      }
-      registry.proposeInTerm(
-          0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(stored)));
+    boolean first = !mergedRevocations;
+    Revocations own = first ? revocations() : Revocations.getDefaultInstance();
+    List<Revocations> lists = files.revocations(sequence -> first || isUnmerged(sequence));
+    if ((first || !lists.isEmpty()) && !ownership.isRecovering()) {
+      ownership.requireSameStore();
     }
+    for (Revocations stored : Iterables.filter(lists, list -> !list.equals(own))) {
+      // The store and the agents would take a result with the same number for the list they have.
+      Revocations.Builder next = stored.toBuilder().setSequence(stored.getSequence() + 1);
+      registry.proposeInTerm(
+          0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(next)));
+    }
+    mergedRevocations = true;
+  }
+
+  /** Whether the registry is known to descend from the stored lists with lower sequence numbers. */
+  boolean hasMergedRevocations() {
+    return mergedRevocations;
+  }
+
+  Revocations revocations() {
+    return registry.readLinearizableAndWait(
+        registry.deadline(), view -> RevocationHandler.all(view.context()));
   }
 
   private boolean isUnmerged(long sequence) {

@@ -3,18 +3,22 @@ package dev.assetmanagerd.recovery;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Revoke;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.registry.model.BlobRef;
+import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
+import dev.assetmanagerd.revocation.v1.RevokeRequest;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -31,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a node may do with its store after each history. No job runs unless a step runs it. */
 class StoreRightsTest {
@@ -126,6 +131,44 @@ class StoreRightsTest {
     assertThatThrownBy(records::putRevocations).hasMessageContaining("wrong store");
   }
 
+  /** The lost list's number is relative to the one that the rolled-back registry reaches. */
+  @ParameterizedTest
+  @ValueSource(ints = {-1, 0, 1000})
+  void revocationThatARollbackLostSurvivesALaterOne(int lead) throws IOException {
+    live(11, "start look");
+    revoke(RevokeRequest.newBuilder().addSubjects("later"));
+    RecoveryRecordFiles files = ownership.recoveryRecords();
+    files.put(
+        Revocations.newBuilder()
+            .setSequence(records.reconciler().revocations().getSequence() + lead)
+            .addEntries(Revocation.newBuilder().setSubject("lost"))
+            .build());
+    records.putRevocations();
+
+    take("reconcile");
+    records.putRevocations();
+
+    assertThat(files.revocations(any -> true)).containsExactly(records.reconciler().revocations());
+    assertThat(records.reconciler().revocations().getEntriesList())
+        .extracting(Revocation::getSubject)
+        .containsExactly("later", "lost");
+  }
+
+  @Test
+  void undoJustAfterAStartLasts() throws IOException {
+    live(11, "start look");
+    revoke(RevokeRequest.newBuilder().addSubjects("host"));
+    records.putRevocations();
+    take("start");
+
+    records.refreshRevocations();
+    await().until(records.reconciler()::hasMergedRevocations);
+    revoke(RevokeRequest.newBuilder().addSubjects("host").setUndo(true));
+    take("reconcile");
+
+    assertThat(records.reconciler().revocations().getEntriesList()).isEmpty();
+  }
+
   @Test
   void damagedRecordExtendsAnEarlierHoldOnce() throws IOException {
     live(11, "start look rollback start damaged-newer-record reconcile");
@@ -212,6 +255,14 @@ class StoreRightsTest {
         });
     take("refused-reconcile");
     registry.failWith(null);
+  }
+
+  private void revoke(RevokeRequest.Builder request) {
+    processes
+        .get(processes.size() - 1)
+        .node
+        .registry()
+        .proposeInTerm(0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRequest(request)));
   }
 
   private long holdRenewals() {
