@@ -124,7 +124,7 @@ public final class VmReconciler implements LeaderJob {
   /** The {@link StoreOwnership#tenure} of the last complete reconciliation by this process. */
   private volatile String reconciled = "";
 
-  /** The number of the last erasure when that reconciliation began to look at the VMs. */
+  /** The number of the last erasure before a reconciliation that could read all records. */
   private volatile long reconciledErasure;
 
   /** The earliest time of a repetition, unless records may be arriving after a recovery. */
@@ -310,11 +310,15 @@ public final class VmReconciler implements LeaderJob {
     }
     if (!dryRun) {
       reconciled = tenure;
-      reconciledErasure = lastErasure;
+      // An unreadable record may be that of a fork, which needs the blobs of an erased VM.
+      boolean readAll = report.unreadable == null;
+      if (readAll) {
+        reconciledErasure = lastErasure;
+      }
       rested =
           ownership.after(
               names < VmRecoveryScan.FEW
-                  ? Duration.ZERO
+                  ? (readAll ? Duration.ZERO : ownership.pollInterval())
                   : ownership.pollInterval().multipliedBy(names).dividedBy(NAMES_PER_POLL));
     }
     return report;

@@ -8,8 +8,10 @@ import static org.awaitility.Awaitility.await;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.LocalRegistry;
+import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.RecoverErasure;
 import dev.assetmanagerd.log.v1.Revoke;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmNote;
@@ -20,6 +22,7 @@ import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import dev.assetmanagerd.vm.v1.Erasure;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -167,6 +170,27 @@ class StoreRightsTest {
     take("reconcile");
 
     assertThat(records.reconciler().revocations().getEntriesList()).isEmpty();
+  }
+
+  @Test
+  void erasedBlobsWaitWhileARecordThatMayNeedThemIsDamaged() throws IOException {
+    live(11, "start look damaged-newer-record reconcile");
+    RegistryAccess access = processes.get(0).node.registry();
+    String blob = "ab/" + "ab".repeat(32);
+    access.proposeInTerm(
+        0,
+        Command.newBuilder()
+            .setRecoverErasure(
+                RecoverErasure.newBuilder()
+                    .setBackend(LOCAL)
+                    .setErasure(Erasure.newBuilder().setName("parent").addLocations(blob))));
+
+    records.reconciler().reconcileAll(false);
+    assertThat(access.readLocal(records.reconciler()::postponed).test(blob)).isTrue();
+
+    ownership.recoveryRecords().quarantine(ownership.recoveryRecords().of("web").get(0));
+    records.reconciler().reconcileAll(false);
+    assertThat(access.readLocal(records.reconciler()::postponed).test(blob)).isFalse();
   }
 
   @Test
