@@ -237,6 +237,8 @@ class VmRunsTest extends VmFixture {
     String[] wait = {"vm", "wait", "replaced", "--save-id", id};
     first.run(wait);
     second.run(wait);
+    assertThatThrownBy(() -> first.run("vm", "wait", "replaced", "--save-id", ""))
+        .hasMessageContaining("must not be empty");
 
     begin(second, "replaced", "one");
     pause(second, "one", "22");

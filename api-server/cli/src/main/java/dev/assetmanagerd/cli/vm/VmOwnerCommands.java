@@ -234,7 +234,7 @@ final class VmOwnerCommands {
         paramLabel = "ID",
         description =
             "Waits for this save, as \"vm save\" has printed it, instead of the last one.")
-    private String saveId = "";
+    private @Nullable String saveId;
 
     @Option(
         names = "--release-only",
@@ -248,8 +248,11 @@ final class VmOwnerCommands {
 
     @Override
     protected int run(NodeClient client) {
+      // A script gets an empty id from a failed save. The save before that must not answer for it.
+      require(!"".equals(saveId), "--save-id: must not be empty");
       var request = AwaitVmRequest.newBuilder().setName(name).setOwnershipToken(token);
-      request.setSaveId(saveId).setReleaseOnly(releaseOnly);
+      Optional.ofNullable(saveId).ifPresent(request::setSaveId);
+      request.setReleaseOnly(releaseOnly);
       VmResponse response =
           new AgentCallRetry(client, givenTimeout(), err()).untilDurable(request.build());
       warn(response.getWarningsList());
