@@ -281,6 +281,23 @@ class RemediesTest extends VmFixture {
   }
 
   @Test
+  void copyIsAdoptedWhenItsRootHasReplacedThatOfTheOriginal() throws Exception {
+    TestAgent agent = agent("roots");
+    createVm(agent, "roots", "");
+    begin(agent, "roots", "old/own");
+    Files.writeString(vm(agent, "old/own/disk"), "work");
+    agent.close();
+    moveByCopy(agent, "old");
+    agent.set("PREPARE_ROOTS", vm(agent, "good")).start();
+
+    assertThat(prepareVm(agent, "roots", "good/own", "").body())
+        .contains("vm create roots --directory " + vm(agent, "good/own"));
+    ok(call(agent, "Create", "roots", at(agent, "good/own")));
+    save(agent, "roots", RELEASE);
+    assertThat(begin(agent, "roots", "good/last")).isEqualTo("boot work");
+  }
+
+  @Test
   void copyIsCheckedAgainstTheLastSaveOfItsOriginal() throws Exception {
     TestAgent agent = agent("copies");
     String directory = vm(agent, "own").toString();

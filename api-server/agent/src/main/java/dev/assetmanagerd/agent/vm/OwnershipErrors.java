@@ -55,10 +55,10 @@ final class OwnershipErrors {
   }
 
   /** The owner's directory has other inodes, as after a move to another disk. */
-  static StatusRuntimeException copied(Claim claim) {
+  static StatusRuntimeException copied(Claim claim, String copy) {
     return ErrorReason.DIRECTORY_UNUSABLE.error(
         "name: %2$s is a copy of the directory that owns the VM \"%1$s\". To keep its changes, run \"vm create %1$s --directory %2$s\", and then save it. To discard them, run \"vm release %1$s\""
-            .formatted(claim.getName(), claim.getDirectory().getPath()));
+            .formatted(claim.getName(), copy));
   }
 
   static StatusRuntimeException originalRemains(Claim claim) {

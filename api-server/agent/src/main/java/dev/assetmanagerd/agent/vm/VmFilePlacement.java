@@ -308,9 +308,10 @@ final class VmFilePlacement {
             ? host.directories().current(claim.getDirectory())
             : Optional.empty();
     if (owner.isEmpty()) {
-      if (VmOwnership.isHeld(claim)
-          && host.directories().isCopyOf(claim.getDirectory(), claim.getDirectory().getPath())) {
-        throw OwnershipErrors.copied(claim);
+      for (String path : List.of(request.getTargetPath(), claim.getDirectory().getPath())) {
+        if (VmOwnership.isHeld(claim) && host.directories().isCopyOf(claim.getDirectory(), path)) {
+          throw OwnershipErrors.copied(claim, path);
+        }
       }
       target.ifPresent(
           record -> requireNoOtherVm(host.claims(), "target_path", record, claim.getName()));

@@ -15,6 +15,7 @@ import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -40,6 +41,9 @@ public record VmDirectories(VmDirectoryRecords records, FilePlacer placement) {
 
   /** The present record of an owner; empty if its directory does not hold that VM. */
   public Optional<DirectoryRecord> current(DirectoryRecord owner) throws IOException {
+    if (Files.notExists(Path.of(owner.getPath()))) {
+      return Optional.empty(); // after a move, PREPARE_ROOTS may no longer let us open this path
+    }
     return find(owner.getPath()).filter(now -> now.getInstance().equals(owner.getInstance()));
   }
 
