@@ -75,6 +75,10 @@ public record ErasureRemains(RegistryView view, StorageBackend backend) {
               + " minutes, the next sweep does");
     }
     if (view.recoveryRecords().owner().filter(StoreOwner::getKeepsOrphans).isPresent()) {
+      if (hasUids && left.getBlobsLeft() > 0) {
+        left.addWarnings(
+            "its blobs stay until the leader has read all recovery records. If \"vm recover --dry-run\" finds a damaged one, restore that file, or run \"vm recover --skip-damaged\"");
+      }
       left.addWarnings(
           "the store has not been swept since the recovery, and may hold blobs of this VM that no record names, or that a lost upload may share; \"gc sweep\" deletes those, once the recovery is older than the sweep's --min-age");
     }

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import com.google.common.primitives.Longs;
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.erasure.StoredMessages;
 import dev.assetmanagerd.log.v1.VmNote;
@@ -161,14 +160,13 @@ public record RecoveryRecordFiles(StoreMetadataFiles files) {
         });
   }
 
-  /** Stores the list unless the store has it. Returns the lists that were there before. */
-  @CanIgnoreReturnValue
-  List<Name> put(Revocations revocations) throws IOException {
+  /** Stores the list unless the store has it, and deletes older ones. */
+  void put(Revocations revocations) throws IOException {
     List<Name> names = list(REVOKED);
     if (names.stream().noneMatch(name -> name.sequence() == revocations.getSequence())) {
       put(numbered(REVOKED, revocations.getSequence()), revocations);
     }
-    return names;
+    deleteBefore(names, revocations.getSequence());
   }
 
   void deleteBefore(List<Name> names, long sequence) throws IOException {

@@ -6,6 +6,7 @@ import com.google.rpc.Code;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.JobSchedule;
+import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -21,11 +22,12 @@ import dev.assetmanagerd.registry.command.ReplacedSaves;
 import dev.assetmanagerd.registry.command.RevocationHandler;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.model.VmVersionVector;
-import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import io.grpc.Deadline;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -90,6 +92,17 @@ public final class RecoveryRecordWriter implements LeaderJob {
     JobSchedule schedule = JobSchedule.every(ownership.pollInterval().dividedBy(RUNS_PER_POLL));
     node.leaderJob("vm-notes", schedule).start(this);
     node.leaderJob("vm-reconciler", schedule).interruptAtClose().start(reconciler);
+    // If a follower waited until it leads, it would revert an undo that the last leader had begun.
+    JobThread thread = node.jobThread("compare-revocations");
+    node.closeAtStop(thread::interrupt); // it may be waiting for a leader
+    thread.start(
+        "compare-revocations",
+        schedule,
+        job -> {
+          if (compareRevocations()) {
+            job.cancel();
+          }
+        });
   }
 
   /** During a store move, passes on each record before its call is answered. */
@@ -195,36 +208,37 @@ public final class RecoveryRecordWriter implements LeaderJob {
                 .flatMap(any -> new ReplacedSaves(view.context()).recordOf(name)));
   }
 
-  /**
-   * Call it before changing the revocations, because this process's first merge would revert an
-   * undo. Waits only a moment, and leaves any failure to the leader.
-   */
+  /** Call it before changing the revocations, as this node may have just started. Waits briefly. */
   public void refreshRevocations() {
-    if (!reconciler.hasMergedRevocations() && ownership.recorded().isPresent()) {
-      Future<?> merged =
-          Threads.submit(
-              forCalls,
-              () -> {
-                ownership.require();
-                reconciler.mergeRevocations(ownership.recoveryRecords());
-                return true;
-              });
-      Await.failure(merged, SHORT_WAIT)
-          .ifPresent(why -> log.debug("the store's revocations are merged later", why));
-      merged.cancel(false);
+    if (!reconciler.hasMergedRevocations()) {
+      Future<Boolean> compared = Threads.submit(forCalls, this::compareRevocations);
+      Await.failure(compared, SHORT_WAIT);
+      compared.cancel(false);
     }
   }
 
-  /** Returns when the store has the present list. Deletes older ones once they are merged. */
+  /**
+   * Returns whether this process may write the revocations. Leaves a difference to the leader,
+   * because it may be an undo that another node is about to write, and a merge would revert that.
+   */
+  private boolean compareRevocations() {
+    try {
+      if (ownership.recorded().isPresent() && ownership.refusal().isEmpty()) {
+        reconciler.compareRevocations(ownership.recoveryRecords());
+      }
+    } catch (IOException | RegistryException | StatusRuntimeException e) {
+      log.debug("the store's revocations are compared later", e);
+    }
+    return reconciler.hasMergedRevocations();
+  }
+
+  /** Returns when the store has the present list. */
   public void putRevocations() throws IOException {
     ownership.requireSameStore(); // another cluster would adopt the list, and lose its own
-    boolean merged = reconciler.hasMergedRevocations();
-    Revocations present = reconciler.revocations();
-    RecoveryRecordFiles files = ownership.recoveryRecords();
-    List<RecoveryRecordFiles.Name> earlier = files.put(present);
-    if (merged) {
-      files.deleteBefore(earlier, present.getSequence());
+    if (!reconciler.hasMergedRevocations()) {
+      throw new IOException("the leader must first merge the store's list");
     }
+    ownership.recoveryRecords().put(reconciler.revocations());
   }
 
   /**

@@ -4,6 +4,7 @@ import com.google.common.collect.Comparators;
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
+import com.google.common.collect.Streams;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Await;
@@ -35,6 +36,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -361,25 +363,47 @@ public final class VmReconciler implements LeaderJob {
     }
   }
 
-  /**
-   * Adds the revocations that the registry may lack. A rolled-back registry can overtake the
-   * sequence number of a list that it has lost. That needs a restart, so the first time, this goes
-   * by the content of the lists. It then also reverts an undo that never reached the store.
-   */
+  /** Adds the revocations that the registry may lack. */
   void mergeRevocations(RecoveryRecordFiles files) throws IOException {
-    boolean first = !mergedRevocations;
-    Revocations own = first ? revocations() : Revocations.getDefaultInstance();
-    List<Revocations> lists = files.revocations(sequence -> first || isUnmerged(sequence));
-    if ((first || !lists.isEmpty()) && !ownership.isRecovering()) {
+    Set<Revocations> lists = new LinkedHashSet<>(files.revocations(this::isUnmerged));
+    Optional<Revocations> differing = compareRevocations(files);
+    differing.ifPresent(lists::add);
+    if ((!mergedRevocations || !lists.isEmpty()) && !ownership.isRecovering()) {
       ownership.requireSameStore();
     }
-    for (Revocations stored : Iterables.filter(lists, list -> !list.equals(own))) {
+    for (Revocations stored : lists) {
       // The store and the agents would take a result with the same number for the list they have.
       Revocations.Builder next = stored.toBuilder().setSequence(stored.getSequence() + 1);
       registry.proposeInTerm(
           0, Command.newBuilder().setRevoke(Revoke.newBuilder().setRecovered(next)));
     }
+    if (differing.isPresent()) {
+      log.warn(
+          "the store's list of revocations differed, and was merged; see \"certificate list\"");
+    }
     mergedRevocations = true;
+  }
+
+  /**
+   * Returns the newest stored list if the registry may have lost it. A rolled-back registry can
+   * overtake the number of such a list. That needs a restart, so each process goes by the content
+   * until it has once agreed. Older lists do not count, because only such a process writes one.
+   */
+  @CanIgnoreReturnValue
+  Optional<Revocations> compareRevocations(RecoveryRecordFiles files) throws IOException {
+    if (mergedRevocations) {
+      return Optional.empty();
+    }
+    Revocations own = revocations();
+    Optional<Revocations> differing =
+        Streams.findLast(files.revocations(any -> true).stream()).filter(list -> !list.equals(own));
+    if (differing.isEmpty()
+        && ownership.identity().check().isEmpty()
+        && ownership.recorded().isPresent()
+        && ownership.refusal().isEmpty()) {
+      mergedRevocations = true;
+    }
+    return differing.filter(list -> !mergedRevocations); // another thread may have been first
   }
 
   /** Whether the registry is known to descend from the stored lists with lower sequence numbers. */

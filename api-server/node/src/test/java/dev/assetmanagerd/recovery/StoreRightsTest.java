@@ -9,6 +9,7 @@ import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.erasure.ErasureRemains;
 import dev.assetmanagerd.feature.TestContext;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RecoverErasure;
@@ -23,6 +24,7 @@ import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
 import dev.assetmanagerd.vm.v1.Erasure;
+import dev.assetmanagerd.vm.v1.GetErasureResponse;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -146,7 +148,7 @@ class StoreRightsTest {
             .setSequence(records.reconciler().revocations().getSequence() + lead)
             .addEntries(Revocation.newBuilder().setSubject("lost"))
             .build());
-    records.putRevocations();
+    assertThatThrownBy(records::putRevocations).hasMessageContaining("must first merge");
 
     take("reconcile");
     records.putRevocations();
@@ -159,14 +161,38 @@ class StoreRightsTest {
 
   @Test
   void undoJustAfterAStartLasts() throws IOException {
-    live(11, "start look");
-    revoke(RevokeRequest.newBuilder().addSubjects("host"));
-    records.putRevocations();
+    storeRevocationOfHost();
     take("start");
 
     records.refreshRevocations();
     await().until(records.reconciler()::hasMergedRevocations);
-    revoke(RevokeRequest.newBuilder().addSubjects("host").setUndo(true));
+    undoRevocationOfHost();
+    take("reconcile");
+
+    assertThat(records.reconciler().revocations().getEntriesList()).isEmpty();
+  }
+
+  @Test
+  void callOnAStartedNodeKeepsAnUndoThatAnotherIsAboutToWrite() throws IOException {
+    storeRevocationOfHost();
+    undoRevocationOfHost();
+    take("start");
+
+    records.refreshRevocations();
+
+    assertThat(records.reconciler().revocations().getEntriesList()).isEmpty();
+  }
+
+  /** A move leaves one if its target was used before. */
+  @Test
+  void olderListBesideThePresentOneRevertsNoUndo() throws IOException {
+    storeRevocationOfHost();
+    Revocations older = records.reconciler().revocations();
+    undoRevocationOfHost();
+    records.putRevocations();
+    ownership.recoveryRecords().put(older);
+
+    take("start");
     take("reconcile");
 
     assertThat(records.reconciler().revocations().getEntriesList()).isEmpty();
@@ -187,6 +213,15 @@ class StoreRightsTest {
 
     records.reconciler().reconcileAll(false);
     assertThat(access.readLocal(records.reconciler()::postponed).test(blob)).isTrue();
+    GetErasureResponse.Builder left = GetErasureResponse.newBuilder();
+    var unused =
+        access.readLocal(
+            view -> {
+              new ErasureRemains(view, LOCAL)
+                  .describe(view.erasures().after(0, 1).get(0), true, left);
+              return left;
+            });
+    assertThat(left.getWarningsList()).anyMatch(text -> text.contains("--skip-damaged"));
 
     ownership.recoveryRecords().quarantine(ownership.recoveryRecords().of("web").get(0));
     records.reconciler().reconcileAll(false);
@@ -279,6 +314,16 @@ class StoreRightsTest {
         });
     take("refused-reconcile");
     registry.failWith(null);
+  }
+
+  private void storeRevocationOfHost() throws IOException {
+    live(11, "start look reconcile");
+    revoke(RevokeRequest.newBuilder().addSubjects("host"));
+    records.putRevocations();
+  }
+
+  private void undoRevocationOfHost() {
+    revoke(RevokeRequest.newBuilder().addSubjects("host").setUndo(true));
   }
 
   private void revoke(RevokeRequest.Builder request) {
