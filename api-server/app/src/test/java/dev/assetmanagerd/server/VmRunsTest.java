@@ -13,6 +13,7 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -59,6 +60,37 @@ class VmRunsTest extends VmFixture {
     assertThat(ok(call(agent, "Await", "abandoned", "")).toString())
         .contains("owned")
         .doesNotContain("resume");
+  }
+
+  @Test
+  void failureAfterAChangeIsNoRefusal() throws Exception {
+    TestAgent agent = agent("changed");
+    agent.failPoints =
+        point -> {
+          if (point == FailPoint.PUBLISH_AFTER_PLAN) {
+            node.run("quota", "set", "--label=team=changed", "--max-bytes=1");
+          }
+        };
+    createVm(agent.start(), "changed", ", 'labels': {'team': 'changed'}");
+    begin(agent, "changed", "one");
+    Files.writeString(vm(agent, "one/disk"), "work");
+    assertThatThrownBy(() -> agent.run("vm", "save", "changed"))
+        .hasMessageContainingAll("stays pending", "may still take effect");
+
+    Path claim = agent.directory.resolve("claims/changed.claim");
+    Files.delete(claim);
+    Files.createDirectories(claim.resolve("undeletable"));
+    HttpResponse<String> deleted = call(agent, "Delete", "changed", ", 'force': true");
+    // It succeeds if a report has ended the claim first.
+    assertThat(
+            deleted.statusCode() == 200
+                || deleted.headers().allValues("Trailer-Assetmanager-Outcome").contains("unknown"))
+        .as(deleted.body())
+        .isTrue();
+
+    agent.close(); // the erasure waits for this host
+    assertThatThrownBy(() -> node.run("vm", "delete", "changed", "--erase", "--timeout=3s"))
+        .hasMessageContaining("but was: 7");
   }
 
   @Test

@@ -38,6 +38,7 @@ import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
@@ -47,6 +48,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -330,7 +332,7 @@ public final class HostVmCalls {
     return true;
   }
 
-  public VmResponse delete(DeleteVmRequest request, Metadata received) throws IOException {
+  public VmResponse delete(DeleteVmRequest request, Metadata received) {
     String name = FieldChecks.id("name", request.getName());
     VmResponse response =
         forward(VmServiceGrpc.getDeleteVmMethod(), name, request, received, claim -> true);
@@ -339,14 +341,16 @@ public final class HostVmCalls {
     }
     // The cluster names only the pending saves that this host has already reported.
     String named = String.join(" ", response.getWarningsList());
-    return Warnings.add(
-            response.toBuilder(),
-            journal.pendingOf(name).stream()
-                .filter(save -> !named.contains(save.getSet().getId()))
-                .filter(ownership::isOfDeletedVm) // a replay may find those of a successor
-                .map(SaveAndReleaseWaiter::leftBehind)
-                .toList())
-        .build();
+    return afterChange(
+        () ->
+            Warnings.add(
+                    response.toBuilder(),
+                    journal.pendingOf(name).stream()
+                        .filter(save -> !named.contains(save.getSet().getId()))
+                        .filter(ownership::isOfDeletedVm) // a replay may find those of a successor
+                        .map(SaveAndReleaseWaiter::leftBehind)
+                        .toList())
+                .build());
   }
 
   /**
@@ -359,18 +363,33 @@ public final class HostVmCalls {
       String name,
       Q request,
       Metadata received,
-      Predicate<Claim> ends)
-      throws IOException {
+      Predicate<Claim> ends) {
     Optional<Claim> ended = claims.find(name).filter(VmOwnership::isActive).filter(ends);
     var reply =
         ClusterClient.await(
             cluster.call(method, request, ClusterClient.passedOn(method, received)));
-    if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
-      CallScope.current().replayed();
-    } else if (ended.isPresent()) {
-      ownership.abandon(ended.get());
+    return afterChange(
+        () -> {
+          if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
+            CallScope.current().replayed();
+          } else if (ended.isPresent()) {
+            ownership.abandon(ended.get());
+          }
+          ownership.confirm(name);
+          return reply.message();
+        });
+  }
+
+  /** Finishes a call that the cluster has carried out, so that no failure looks like a refusal. */
+  private static VmResponse afterChange(Callable<VmResponse> rest) {
+    try {
+      return rest.call();
+    } catch (Exception e) {
+      Status status = ApiErrors.of(e).getStatus();
+      String why = String.valueOf(status.getDescription()).replace("; nothing was changed", "");
+      throw ApiErrors.halfDone(
+          status.withDescription(why).asRuntimeException(),
+          "the cluster has already carried out the call");
     }
-    ownership.confirm(name);
-    return reply.message();
   }
 }

@@ -210,7 +210,11 @@ final class VmDeleteCommand extends BulkCommand {
     var response = changeOnce(client, NodeClient.unary(VmServiceGrpc.getDeleteVmMethod(), request));
     warn(response.getWarningsList());
     if (erase) {
-      awaitErasure(client, name, expectedUid);
+      try {
+        awaitErasure(client, name, expectedUid);
+      } catch (CallFailedException e) {
+        throw e.withUnknownOutcome(); // the erasure goes on
+      }
     }
     if (structured() || forPeople()) {
       print(response, (erase ? "erased " : "deleted ") + name);

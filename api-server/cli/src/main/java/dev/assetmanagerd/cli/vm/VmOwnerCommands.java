@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.vm;
 
+import com.google.common.collect.ImmutableSet;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.asset.FileOwnerOption;
 import dev.assetmanagerd.cli.asset.VmSettingsOptions;
@@ -7,6 +8,8 @@ import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.cli.set.SaveFileOptions;
+import dev.assetmanagerd.client.CallFailedException;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
@@ -119,6 +122,11 @@ final class VmOwnerCommands {
       description =
           "Saves a VM's writable disks, with the memory and state files that you name, and waits for the upload. Call the agent of the VM's host.")
   static final class SaveCommand extends VmCommand {
+    /** After any other failure of its wait, the agent may still upload an accepted save. */
+    private static final ImmutableSet<ErrorReason> NEVER_DURABLE =
+        ImmutableSet.of(
+            ErrorReason.SAVE_LOST, ErrorReason.SAVE_DAMAGED, ErrorReason.SAVE_DISCARDED);
+
     @Parameters(index = "0", paramLabel = "VM", description = "The name of the VM.")
     private String name = "";
 
@@ -201,8 +209,12 @@ final class VmOwnerCommands {
         }
         var wait = AwaitVmRequest.newBuilder().setName(name).setSaveId(response.getSaveId());
         wait.setOwnershipToken(response.getOwnershipToken());
-        VmResponse durable =
-            new AgentCallRetry(client, givenTimeout(), err()).untilDurable(wait.build());
+        VmResponse durable;
+        try {
+          durable = new AgentCallRetry(client, givenTimeout(), err()).untilDurable(wait.build());
+        } catch (CallFailedException e) {
+          throw NEVER_DURABLE.contains(e.reason()) ? e : e.withUnknownOutcome();
+        }
         warn(durable.getWarningsList());
         response = Warnings.add(response.toBuilder(), Warnings.of(durable)).build();
       }
