@@ -9,6 +9,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.http.HttpResponse;
@@ -91,6 +92,18 @@ class VmRunsTest extends VmFixture {
     agent.close(); // the erasure waits for this host
     assertThatThrownBy(() -> node.run("vm", "delete", "changed", "--erase", "--timeout=3s"))
         .hasMessageContaining("but was: 7");
+  }
+
+  @Test
+  void emptyOptionIsReportedUnlessItClearsAValue() throws Exception {
+    createVm(agent("empty"), "empty", "");
+    StringWriter err = new StringWriter();
+    node.run(err, "vm", "release", "empty", "--force", "--ownership-token", "");
+    node.run(err, "vm", "list", "--owner=");
+    node.run(err, "vm", "update", "empty", "--monitor=");
+    assertThat(err.toString())
+        .contains("--ownership-token is empty", "--owner is empty")
+        .doesNotContain("--monitor");
   }
 
   @Test

@@ -74,6 +74,7 @@ public abstract class RemoteCommand extends PrintingCommand {
 
   @Override
   public final Integer call() {
+    warnOfEmptyOptions();
     OfflineNotice offline = new OfflineNotice();
     try (NodeClient client = newClient(offline)) {
       try {
@@ -104,6 +105,18 @@ public abstract class RemoteCommand extends PrintingCommand {
       out().flush();
       offline.warning().ifPresent(err()::println);
     }
+  }
+
+  /**
+   * A script whose command substitution has failed passes an empty value, which turns a check or a
+   * filter off. Other scripts do that on purpose, so it is no error.
+   */
+  private void warnOfEmptyOptions() {
+    warn(
+        spec.commandLine().getParseResult().matchedOptionsSet().stream()
+            .filter(option -> "".equals(option.initialValue()) && "".equals(option.getValue()))
+            .map(option -> option.longestName() + " is empty, so it does not apply")
+            .toList());
   }
 
   /**
