@@ -61,7 +61,10 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
                       path, fromDrive, seen.andThen(sink), LinkOption.NOFOLLOW_LINKS),
               entry.digest.hex(),
               sparseDigest)) {
-        contents.markVerified(entry, modified, sparseDigest);
+        // A reflink gets the bytes on the drive, so cached pages cannot vouch for it.
+        if (fromDrive || !files.canClone()) {
+          contents.markVerified(entry, modified, sparseDigest);
+        }
         return Recheck.RIGHT;
       }
       problem = "is damaged";
