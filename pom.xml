@@ -747,7 +747,8 @@
                   <id>default-testCompile</id>
                   <configuration>
                     <compilerArgs combine.self="override">
-                      <arg>-Xlint:all,-processing,-classfile,-serial</arg>
+                      <!-- protoc's code falls through. Error Prone checks ours for that. -->
+                      <arg>-Xlint:all,-processing,-classfile,-serial,-fallthrough</arg>
                       <arg>-Werror</arg>
                       <arg>-XDcompilePolicy=simple</arg>
                       <arg>--should-stop=ifError=FLOW</arg>
