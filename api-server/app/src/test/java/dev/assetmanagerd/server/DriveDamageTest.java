@@ -314,6 +314,23 @@ class DriveDamageTest extends GuestFixture {
   }
 
   @Test
+  void quickCheckOfCachedPagesVouchesForNoReflink() throws Exception {
+    bootWithSpareFile("quick");
+    save(host, name, guest.pause(home, true) + RELEASE);
+    Sha256 memory = SetFiles.nameOf(assertStored());
+    assertThat(Files.readAllBytes(cached(memory))).isNotEmpty(); // fills the page cache
+    damageOnDrive(cached(memory));
+    findDamageElsewhere();
+    host.start();
+    host.cache().quickCheck(memory);
+
+    resume("again");
+
+    PageCache.drop(home.resolve("memory"));
+    assertGuestsBytes(home);
+  }
+
+  @Test
   void prepareFetchesADamagedMemberAgain() throws Exception {
     boot("ext4", "refetch");
     Sha256 image = new Sha256(TestWeb.sha256(guest.disk));
