@@ -244,6 +244,10 @@ public record VmService(
     FieldChecks.id("name", name);
     scope.asksFor(request);
     Outcome outcome = makeOnce(scope, request, name, change);
+    return ApiErrors.afterChange(() -> finish(name, request, outcome));
+  }
+
+  private VmResponse finish(String name, Message request, Outcome outcome) throws IOException {
     List<Warning> warnings = new ArrayList<>(VmChangeCommands.warningsOf(request, outcome));
     if (VmChangeCommands.movesNoBytes(request)) {
       recoveryRecords

@@ -38,7 +38,6 @@ import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
-import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
@@ -48,7 +47,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -341,7 +339,7 @@ public final class HostVmCalls {
     }
     // The cluster names only the pending saves that this host has already reported.
     String named = String.join(" ", response.getWarningsList());
-    return afterChange(
+    return ApiErrors.afterChange(
         () ->
             Warnings.add(
                     response.toBuilder(),
@@ -368,7 +366,7 @@ public final class HostVmCalls {
     var reply =
         ClusterClient.await(
             cluster.call(method, request, ClusterClient.passedOn(method, received)));
-    return afterChange(
+    return ApiErrors.afterChange(
         () -> {
           if (reply.headers().containsKey(CallHeaders.REPLAYED)) {
             CallScope.current().replayed();
@@ -378,18 +376,5 @@ public final class HostVmCalls {
           ownership.confirm(name);
           return reply.message();
         });
-  }
-
-  /** Finishes a call that the cluster has carried out, so that no failure looks like a refusal. */
-  private static VmResponse afterChange(Callable<VmResponse> rest) {
-    try {
-      return rest.call();
-    } catch (Exception e) {
-      Status status = ApiErrors.of(e).getStatus();
-      String why = String.valueOf(status.getDescription()).replace("; nothing was changed", "");
-      throw ApiErrors.halfDone(
-          status.withDescription(why).asRuntimeException(),
-          "the cluster has already carried out the call");
-    }
   }
 }

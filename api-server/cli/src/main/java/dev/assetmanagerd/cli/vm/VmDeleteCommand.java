@@ -175,6 +175,7 @@ final class VmDeleteCommand extends BulkCommand {
     GetErasureResponse left = client.read(ErasureServiceGrpc.getGetErasureMethod(), request);
     while (left.getBlobsLeft() > 0 || left.getWorkingHostsCount() > 0) {
       if (client.deadline().timeRemaining(TimeUnit.SECONDS) < 1) {
+        warn(left.getWarningsList()); // they may say what the erasure waits for
         throw new CallFailedException(
             Status.Code.DEADLINE_EXCEEDED,
             "the erasure continues in the background: %d blobs are left in the store, and these hosts have not erased it yet: %s"

@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.ServiceLoader;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -256,6 +257,23 @@ public final class ApiErrors {
   public static StatusRuntimeException halfDone(StatusRuntimeException failure, String done) {
     Code code = Code.forNumber(failure.getStatus().getCode().value());
     return withOutcome(code, failure.getStatus().getDescription() + "; " + done, "unknown");
+  }
+
+  /** Finishes a call that the cluster has carried out, so that no failure looks like a refusal. */
+  public static <T> T afterChange(Callable<T> rest) {
+    try {
+      return rest.call();
+    } catch (Exception e) {
+      StatusRuntimeException error = of(e);
+      if (error.getTrailers() != null && "unknown".equals(error.getTrailers().get(OUTCOME))) {
+        throw error;
+      }
+      Status status = error.getStatus();
+      String why = String.valueOf(status.getDescription()).replace("; nothing was changed", "");
+      throw halfDone(
+          status.withDescription(why).asRuntimeException(),
+          "the cluster has already carried out the call");
+    }
   }
 
   /** Adds the outcome {@code unchanged} to an error that has no outcome yet. */
