@@ -2,12 +2,14 @@ package dev.assetmanagerd.server;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -328,6 +331,87 @@ class DriveDamageTest extends GuestFixture {
 
     PageCache.drop(home.resolve("memory"));
     assertGuestsBytes(home);
+  }
+
+  /**
+   * Returns a step that damages a file and finds damage in another, the first time that it runs.
+   */
+  private Runnable damageOnce(Path file) {
+    AtomicBoolean done = new AtomicBoolean();
+    return () -> {
+      if (!done.getAndSet(true)) {
+        assertThatNoException()
+            .isThrownBy(
+                () -> {
+                  damageOnDrive(file);
+                  findDamageElsewhere();
+                });
+      }
+    };
+  }
+
+  @Test
+  void scrubThatBeganBeforeDamageWasFoundVerifiesNothing() throws Exception {
+    bootWithSpareFile("scrubbed");
+    save(host, name, guest.pause(home, true) + RELEASE);
+    Sha256 memory = SetFiles.nameOf(assertStored());
+    Runnable damage = damageOnce(cached(memory));
+
+    var unused = host.cache().recheck(memory, bytes -> damage.run());
+
+    resume("again");
+  }
+
+  /** A crowded cache gets an expanded file only when the prepare lets go of it. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damageFoundDuringAPrepareDoesNotReachItsVm(boolean crowded) throws Exception {
+    bootWithSpareFile("waiting-" + crowded);
+    Runnable damage = damageOnce(cached(SetFiles.nameOf(assertStored())));
+    host.failPoints =
+        point -> {
+          if (point == FailPoint.PREPARE_AFTER_FETCH) {
+            damage.run();
+          }
+        };
+    host.start();
+    save(host, name, guest.pause(home, true) + RELEASE);
+    Sha256 memory = SetFiles.nameOf(assertStored()); // shares the first block with its parent
+
+    try (CacheReservations others = host.cache().reservations()) {
+      if (crowded) {
+        host.cache().evict(memory);
+        others.resize(46 * MIB);
+      }
+      resume("again");
+    }
+  }
+
+  @Test
+  void startOnAFullDiskKeepsUnwrittenBlocksOutOfTheStore() throws Exception {
+    boot("xfs", "full");
+    host.close();
+    Path filler = Files.createDirectory(xfs.directory().resolve("filler"));
+    String fill =
+        """
+        cd "$0"
+        fallocate -l $(($(df -B1 --output=avail . | tail -1) - 4000000)) most
+        cat /dev/zero > rest
+        i=0; while head -c 4096 /dev/zero > $i; do i=$((i + 1)); done
+        """;
+    try {
+      var unused = exec("sh", "-c", fill, filler.toString());
+      host.start();
+    } finally {
+      DurableFiles.deleteRecursively(filler);
+    }
+    guest.writeDisk(home.resolve("disk"), 350 * PAGE, bytes(1, PAGE));
+    damageOnDrive(home.resolve("disk"));
+    PageCache.drop(home.resolve("disk"));
+
+    save(host, name, guest.pause(home, true) + RELEASE);
+
+    assertStored();
   }
 
   @Test

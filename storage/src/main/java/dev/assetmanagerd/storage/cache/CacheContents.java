@@ -194,7 +194,12 @@ final class CacheContents {
     var unused = holders.computeIfPresent(entry.digest, (d, n) -> n > 1 ? n - 1 : null);
   }
 
-  synchronized void markVerified(CacheEntry entry, long modifiedNanos, String sparseDigest) {
+  /** Has no effect if damage was found after the read began, at {@code damagedBefore}. */
+  synchronized void markVerified(
+      CacheEntry entry, long modifiedNanos, String sparseDigest, int damagedBefore) {
+    if (damaged.size() != damagedBefore) {
+      return;
+    }
     entry.sparseDigest = sparseDigest;
     entry.modifiedNanos = modifiedNanos;
     entry.verified = true;

@@ -6,6 +6,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.DiskFailure;
+import dev.assetmanagerd.storage.file.DiskStat;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.file.LockFile;
 import dev.assetmanagerd.storage.file.Reflink;
@@ -132,6 +133,8 @@ final class CacheFiles implements AutoCloseable {
   private void probe() throws IOException {
     Path probe = partial.resolve("probe");
     Path clone = partial.resolve("clone");
+    // If the probe finds no space, the rules for damage in shared blocks must still apply.
+    canClone = DiskStat.of(root).filter(DiskStat::isXfs).isPresent();
     try {
       Files.createFile(probe);
       canClone = Reflink.ofPlatform().tryClone(probe, clone);

@@ -22,7 +22,8 @@ import java.util.function.Function;
 /**
  * Reserved cache space for files that the caller writes while a VM waits, as in a save or resume.
  * Reserving space may evict any file that is neither in use nor listed by {@code PinnedBlobs}.
- * Closing this object releases the reservation, but deletes no files. Thread-safe.
+ * Closing this object releases the reservation, but deletes no files. It can then be used again.
+ * Thread-safe.
  */
 public final class CacheReservations implements AutoCloseable {
   private static final long FEW_EXTENTS = 16_384;

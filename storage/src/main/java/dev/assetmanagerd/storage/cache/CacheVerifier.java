@@ -41,12 +41,19 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
 
   /** Verifies a file against {@code sparseDigest}, or against its SHA-256 if none is given. */
   Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
-    return read(entry, sparseDigest, files.canClone(), ByteSink.counting(pace));
+    int damagedBefore;
+    Recheck result;
+    do { // damage that is found meanwhile may be in a block that was already read
+      damagedBefore = contents.damagedFiles();
+      result = read(entry, sparseDigest, files.canClone(), ByteSink.counting(pace));
+    } while (result == Recheck.RIGHT && contents.damagedFiles() != damagedBefore);
+    return result;
   }
 
   private Recheck read(CacheEntry entry, String sparseDigest, boolean fromDrive, ByteSink seen)
       throws IOException {
     Path path = files.path(entry.digest);
+    int damagedBefore = contents.damagedFiles();
     FileVersion version = null;
     String problem;
     try {
@@ -63,7 +70,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
               sparseDigest)) {
         // A reflink gets the bytes on the drive, so cached pages cannot vouch for it.
         if (fromDrive || !files.canClone()) {
-          contents.markVerified(entry, modified, sparseDigest);
+          contents.markVerified(entry, modified, sparseDigest, damagedBefore);
         }
         return Recheck.RIGHT;
       }

@@ -198,8 +198,8 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
         return new SingleUseVmFile(
             plain.path(),
             left -> {
-              try (CacheReservations later = cache.reservations()) {
-                adopt(later, left, file, plain.crc()).close();
+              try (reservations) { // only these know of damage since the expansion began
+                adopt(reservations, left, file, plain.crc()).close();
               }
             });
       }

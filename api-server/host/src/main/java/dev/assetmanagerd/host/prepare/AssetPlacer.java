@@ -17,6 +17,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.settings.PrepareSettings;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;
@@ -148,16 +149,7 @@ final class AssetPlacer {
     GuestSetup guest;
     call.scope()
         .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
-    try (FetchedFiles fetched =
-        FetchedFiles.hold(
-            (asset, timeout) -> hold(call, layout, asset, timeout),
-            cluster,
-            assets,
-            call.fetchDeadline(),
-            call.finishes() ? options.fetchTimeout() : Duration.ZERO,
-            leased ? fetchers : Runnable::run,
-            cacheSpaceLock)) {
-      failPoints.hit(FailPoint.PREPARE_AFTER_FETCH);
+    try (FetchedFiles fetched = holdAll(call, layout, leased)) {
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
@@ -210,6 +202,41 @@ final class AssetPlacer {
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     UnaryResponses.checkAwaited();
     return Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build();
+  }
+
+  /** Starts over if damage is found meanwhile, because a file that is already held may share it. */
+  private FetchedFiles holdAll(Call call, VmDirectoryLayout layout, boolean leased)
+      throws IOException {
+    do {
+      int damagedBefore = damagedFiles();
+      FetchedFiles fetched =
+          FetchedFiles.hold(
+              (asset, timeout) -> hold(call, layout, asset, timeout),
+              cluster,
+              layout.assets(),
+              call.fetchDeadline(),
+              call.finishes() ? options.fetchTimeout() : Duration.ZERO,
+              leased ? fetchers : Runnable::run,
+              cacheSpaceLock);
+      boolean verified = false;
+      try {
+        failPoints.hit(FailPoint.PREPARE_AFTER_FETCH);
+        verified = damagedFiles() == damagedBefore;
+        if (verified) {
+          return fetched;
+        }
+      } finally {
+        if (!verified) {
+          fetched.close();
+        }
+      }
+    } while (!call.fetchDeadline().isExpired());
+    throw ApiErrors.deadlineExceeded(
+        "this host has found damage on its drive, and must verify the files again");
+  }
+
+  private int damagedFiles() {
+    return files.cache().map(BlobCache::damagedFiles).orElse(0);
   }
 
   /**
