@@ -103,15 +103,12 @@ final class CacheIndex {
     StringWriter text = new StringWriter();
     reader.transferTo(text);
     String rest = text.toString();
-    try {
-      // A crash may have truncated the last line.
-      rest.substring(0, rest.lastIndexOf('\n') + 1)
-          .lines()
-          .map(Line::parse)
-          .forEach(line -> lines.put(line.digest(), line));
-    } catch (IllegalArgumentException e) {
-      // Ignore the rest of a damaged index. The files that it lists will be verified again.
-    }
+    // A crash may have truncated the last line. Any other bad line voids the index, because it
+    // may have recorded that a file is no longer verified.
+    rest.substring(0, rest.lastIndexOf('\n') + 1)
+        .lines()
+        .map(Line::parse)
+        .forEach(line -> lines.put(line.digest(), line));
     return lines;
   }
 

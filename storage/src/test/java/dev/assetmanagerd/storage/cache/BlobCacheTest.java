@@ -20,6 +20,7 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
@@ -327,6 +328,20 @@ class BlobCacheTest {
       fixture.cache = new CacheFixture(temp, 4 << 20).cache;
       fixture.hold(kept, unused).close();
     }
+  }
+
+  @Test
+  void indexWithADamagedLineVouchesForNoFile() throws Exception {
+    try (CacheFixture fixture = new CacheFixture(temp, 4 << 20)) {
+      fixture.fill(content(21, RANGE));
+    }
+    Path index = temp.resolve("index");
+    Files.writeString(index, "cut off by a crash", StandardOpenOption.APPEND);
+    assertThat(new CacheIndex(index).read()).hasSize(1);
+
+    Files.writeString(index, "\n", StandardOpenOption.APPEND);
+
+    assertThat(new CacheIndex(index).read()).isEmpty();
   }
 
   @Test
