@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -412,6 +413,42 @@ class DriveDamageTest extends GuestFixture {
     save(host, name, guest.pause(home, true) + RELEASE);
 
     assertStored();
+  }
+
+  /** A group-writable file is copied and compared. A read error in a copy takes the same path. */
+  @Test
+  void damageFoundWhileAFileIsPlacedIsRepaired() throws Exception {
+    bootWithSpareFile("placed");
+    Path file = cached(new Sha256(TestWeb.sha256(spare)));
+    flip(file, 5);
+    Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-rw-r--"));
+
+    Path other = vm(host, "other");
+    host.run("asset", "prepare", "placed.other", "--target=" + other);
+
+    assertThat(TestNode.filesOfSize(other, spare.length))
+        .singleElement()
+        .satisfies(placed -> assertThat(placed).hasBinaryContent(spare));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damagedIndexHidesNoKnownDamage(boolean unreadable) throws Exception {
+    bootWithSpareFile("index-" + unreadable);
+    save(host, name, guest.pause(home, true) + RELEASE);
+    damageOnce(cached(SetFiles.nameOf(assertStored()))).run();
+    host.close();
+    Path index = host.directory.resolve("cache/index");
+    String lines = Files.readString(index);
+    Files.delete(index);
+    if (unreadable) {
+      Files.createDirectory(index);
+    } else { // loses the appended lines
+      Files.writeString(index, lines.replaceFirst("(?s)(\nend \\d+\n).*", "$1\0\0\0"));
+    }
+    host.start();
+
+    resume("again");
   }
 
   @Test

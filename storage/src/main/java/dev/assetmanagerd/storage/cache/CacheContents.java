@@ -217,12 +217,13 @@ final class CacheContents {
       }
       entries.values().forEach(this::markUnverified);
     }
-    try {
-      saveIndex();
-    } catch (IOException e) {
-      log.warn(
-          "Cannot record damage in the index of the cache, so it is deleted: {}", e.toString());
-      index.delete();
+    synchronized (index) {
+      try {
+        index.delete(); // appended lines could be lost, and deleting also works on a full disk
+        writeIndex();
+      } catch (IOException e) {
+        log.warn("Cannot record damage in the index of the cache: {}", e.toString());
+      }
     }
   }
 

@@ -8,9 +8,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.Writer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
@@ -75,10 +73,10 @@ final class CacheIndex {
   }
 
   /** Returns the records by digest; none if there is no valid index. */
-  Map<Sha256, Line> read() throws IOException {
+  Map<Sha256, Line> read() {
     try (BufferedReader reader = Files.newBufferedReader(file, US_ASCII)) {
       return read(reader);
-    } catch (NoSuchFileException | CharacterCodingException | IllegalArgumentException e) {
+    } catch (IOException | IllegalArgumentException e) {
       return Map.of();
     }
   }
@@ -103,8 +101,7 @@ final class CacheIndex {
     StringWriter text = new StringWriter();
     reader.transferTo(text);
     String rest = text.toString();
-    // A crash may have truncated the last line. Any other bad line voids the index, because it
-    // may have recorded that a file is no longer verified.
+    // A crash may have truncated the last line. Any other bad line voids the index.
     rest.substring(0, rest.lastIndexOf('\n') + 1)
         .lines()
         .map(Line::parse)
@@ -122,8 +119,10 @@ final class CacheIndex {
         || Files.notExists(file);
   }
 
-  void delete() {
-    DurableFiles.discard(file);
+  void delete() throws IOException {
+    appended = -1;
+    Files.deleteIfExists(file);
+    DurableFiles.syncDirectory(DurableFiles.directoryOf(file));
   }
 
   /** Replaces the whole index. */

@@ -17,10 +17,13 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.settings.PrepareSettings;
+import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacedFile;
+import dev.assetmanagerd.storage.place.PlacementException;
 import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMethod;
 import dev.assetmanagerd.storage.place.PlacementMode;
@@ -38,7 +41,6 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -185,23 +187,45 @@ final class AssetPlacer {
         grants.ifPresent(all -> all.ended(true));
       } catch (RuntimeException e) {
         grants.ifPresent(all -> all.ended(false));
-        if (leased
-            && ApiErrors.isDataLoss(e)
-            && IntStream.range(0, assets.size())
-                .anyMatch(
-                    i ->
-                        files.isCached(assets.get(i))
-                            && !fetched.isMovable(i)
-                            && Files.notExists(fetched.path(i)))) {
-          return place(call, layout, leased, awaited); // the file has just left the cache
-        }
         throw e;
+      } catch (PlacementException e) {
+        grants.ifPresent(all -> all.ended(false));
+        if (!blamesSource(e) || areIntact(layout, fetched)) {
+          throw VmDirectory.refused(e);
+        }
+        if (!leased) { // the caller then takes leases, and tries again
+          throw ApiErrors.dataLoss("a file has just left the cache");
+        }
+        return place(call, layout, leased, awaited);
       }
     }
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     UnaryResponses.checkAwaited();
     return Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build();
+  }
+
+  private static boolean blamesSource(PlacementException e) {
+    return e.reason() == PlacementException.Reason.SOURCE_MISSING
+        || e.reason() == PlacementException.Reason.SOURCE_CHANGED
+        || DiskFailure.of(e) == DiskFailure.IO_ERROR;
+  }
+
+  /** Reads the cached files. False if one has left the cache, or is now quarantined. */
+  private boolean areIntact(VmDirectoryLayout layout, FetchedFiles fetched) throws IOException {
+    BlobCache cache = files.cache().orElse(null);
+    for (int i = 0; cache != null && i < layout.entries.size(); i++) {
+      VmDirectoryLayout.Entry entry = layout.entries.get(i);
+      boolean packed = entry.file().hasPack();
+      if ((packed || files.isCached(entry.asset())) && !fetched.isMovable(i)) {
+        String name = packed ? SetFiles.plainName(entry.file()) : entry.asset().getChecksum();
+        if ((Sha256.isDigest(name) && !cache.verify(new Sha256(name)))
+            || Files.notExists(fetched.path(i))) {
+          return false;
+        }
+      }
+    }
+    return true;
   }
 
   /** Starts over if damage is found meanwhile, because a file that is already held may share it. */

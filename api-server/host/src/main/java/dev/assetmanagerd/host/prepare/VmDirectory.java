@@ -75,12 +75,9 @@ public final class VmDirectory {
 
   /** See {@link FilePlacer#place(Path, List, FileOwnerAndMode, BooleanSupplier, Consumer)}. */
   List<PlacedFile> place(
-      List<PlacementItem> items, BooleanSupplier awaited, Consumer<VmFiles> confirm) {
-    try {
-      return placement.place(path, items, access, awaited, confirm);
-    } catch (PlacementException e) {
-      throw refused(e);
-    }
+      List<PlacementItem> items, BooleanSupplier awaited, Consumer<VmFiles> confirm)
+      throws PlacementException {
+    return placement.place(path, items, access, awaited, confirm);
   }
 
   /** Throws if this directory holds a VM, or lies in one that does. */
@@ -155,7 +152,7 @@ public final class VmDirectory {
     return new FileOwnerAndMode(Optional.of(owner), options.access().permissions());
   }
 
-  private static StatusRuntimeException refused(PlacementException failure) {
+  static StatusRuntimeException refused(PlacementException failure) {
     return refused("target_path", failure);
   }
 
