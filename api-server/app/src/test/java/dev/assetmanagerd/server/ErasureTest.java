@@ -242,7 +242,8 @@ class ErasureTest extends VmFixture {
           for (JsonElement agent :
               JsonParser.parseString(hosts()).getAsJsonObject().getAsJsonArray("agents")) {
             if (agent.getAsJsonObject().get("id").getAsString().equals(host.id)) {
-              reports.add(agent.getAsJsonObject().get("uptimeMillis").getAsString());
+              reports.add(
+                  String.valueOf(agent.getAsJsonObject().get("uptimeMillis"))); // absent if 0
             }
           }
           assertThat(reports).hasSizeGreaterThanOrEqualTo(3);
