@@ -1,6 +1,7 @@
 package dev.assetmanagerd.agent.save;
 
 import com.google.common.util.concurrent.Striped;
+import dev.assetmanagerd.agent.save.inventory.DiffDoubts;
 import dev.assetmanagerd.agent.save.inventory.FileClock;
 import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.save.inventory.SaveRequest;
@@ -83,7 +84,7 @@ public final class SaveIntake {
       R result = step.apply(directory, input);
       succeeded = true;
       // Spares a write for each directory that this path has ever had.
-      unread = unread.and(other -> !VmDirectoryRecords.mayLackAttempts(other));
+      unread = unread.and(other -> !DiffDoubts.mayLackAttempts(other));
       return result;
     } finally {
       try {

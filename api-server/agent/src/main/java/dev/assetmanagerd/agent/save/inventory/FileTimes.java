@@ -77,7 +77,7 @@ final class FileTimes {
     // The checks may have overlooked a snapshot that seemed older than the last save.
     StaleDiffDetector.limitTimes(next, now);
     FileClock.awaitTick(); // so that the caller's next snapshot is provably newer
-    return VmDirectoryRecords.afterClockStep(next.build(), now);
+    return DiffDoubts.afterClockStep(next.build(), now);
   }
 
   private static void add(

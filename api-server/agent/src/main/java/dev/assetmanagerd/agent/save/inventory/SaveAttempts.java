@@ -47,10 +47,9 @@ final class SaveAttempts {
     for (SaveFile memory : input.memory()) {
       if (record.hasPrepared() && memory.isNewTo(record)) {
         long written = input.inventory().writtenNanos(memory.source());
-        if (written > record.getUnsavedNanos()
-            && record.getDiffDoubt().equals(VmDirectoryRecords.UNREAD)) {
+        if (written > record.getUnsavedNanos() && record.getDiffDoubt().equals(DiffDoubts.UNREAD)) {
           // It is not the snapshot of that save, so the caller can no longer vouch for that.
-          next.setDiffDoubt("the VMM has written a snapshot since " + VmDirectoryRecords.UNREAD);
+          next.setDiffDoubt("the VMM has written a snapshot since " + DiffDoubts.UNREAD);
         }
         next.setUnsavedNanos(Math.max(next.getUnsavedNanos(), written));
       }
@@ -65,7 +64,7 @@ final class SaveAttempts {
               name, JournalMessages.diff(DiffRanges.atMost(VmFiles.MAX_RANGES, all)).build());
         });
     return hasIrregularMemory(directory, input, dirty.keySet())
-        ? VmDirectoryRecords.withUnread(next.build(), FileClock.nowNanos())
+        ? DiffDoubts.withUnread(next.build(), FileClock.nowNanos())
         : next.build();
   }
 

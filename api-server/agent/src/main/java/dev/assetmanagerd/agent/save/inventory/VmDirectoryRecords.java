@@ -1,22 +1,16 @@
 package dev.assetmanagerd.agent.save.inventory;
 
-import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
-
 import com.google.common.collect.Collections2;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.prepare.AssetResolver;
 import dev.assetmanagerd.host.prepare.PrepareSpec;
 import dev.assetmanagerd.host.prepare.VmDirectory;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.VmFileRole;
-import dev.assetmanagerd.manifest.VmSettingsFile;
-import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SnapshotFile;
 import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.place.FilePlacer;
@@ -46,7 +40,6 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,17 +56,6 @@ public final class VmDirectoryRecords {
 
   /** For the records of absent directories that own no VM. Nearly all of those were deleted. */
   private static final int MAX_ABSENT_BYTES = 1 << 20;
-
-  private static final String LOST = "this agent has lost its record of the directory";
-
-  private static final String REBOOTED = "the host has rebooted";
-
-  private static final String CLOCK_STEP = "the host's clock has been set back";
-
-  private static final String COPIED = "the directory has been copied";
-
-  /** The only doubt about a diff that a caller can rule out: by keeping the VM paused. */
-  public static final String UNREAD = "an earlier save could not read the directory";
 
   private final Path root;
   private final FilePlacer placement;
@@ -158,7 +140,7 @@ public final class VmDirectoryRecords {
     }
     DirectoryRecord.Builder next = record.toBuilder().setBootId(bootId);
     if (!record.getBootId().isEmpty()) {
-      next.clearBeforeReboot().setDiffDoubt(REBOOTED);
+      next.clearBeforeReboot().setDiffDoubt(DiffDoubts.REBOOTED);
       VmDirectoryInventory.read(directory, record, List.of())
           .files()
           .values()
@@ -249,69 +231,22 @@ public final class VmDirectoryRecords {
     List<DirectoryRecord> unread = records.values().stream().filter(selected).toList();
     for (DirectoryRecord found : unread) {
       DirectoryRecord record = found;
-      while (record != null && !putIf(withUnread(record, nanos), Optional.of(record)::equals)) {
+      while (record != null
+          && !putIf(DiffDoubts.withUnread(record, nanos), Optional.of(record)::equals)) {
         record = records.get(record.getIdentity());
       }
     }
     return !unread.isEmpty();
   }
 
-  static DirectoryRecord withUnread(DirectoryRecord record, long nanos) {
-    String doubt = record.getDiffDoubt();
-    if (!doubt.endsWith(UNREAD)) {
-      doubt = doubt.isEmpty() ? UNREAD : doubt + ", and " + UNREAD;
-    }
-    return record.toBuilder()
-        .setDiffDoubt(doubt)
-        .setUnsavedNanos(Math.max(record.getUnsavedNanos(), nanos))
-        .build();
-  }
-
-  private static DirectoryRecord asLost(DirectoryRecord record) {
-    return record.toBuilder().setDiffDoubt(LOST).setUnsavedNanos(FileClock.nowNanos()).build();
-  }
-
-  static DirectoryRecord afterClockStep(DirectoryRecord record, long nowNanos) {
-    String unread = record.getDiffDoubt().endsWith(UNREAD) ? ", and " + UNREAD : "";
-    return record.toBuilder().setDiffDoubt(CLOCK_STEP + unread).setUnsavedNanos(nowNanos).build();
-  }
-
-  /**
-   * Makes a record for a copy of an owner's directory. The copy may be from any moment, so its
-   * memory and state are doubted as after a reboot.
-   */
+  /** Makes a record for a copy of an owner's directory. */
   DirectoryRecord ofCopy(DirectoryRecord claimed, VmFiles copy, String path, boolean assumeComplete)
       throws IOException {
     DirectoryRecord owner =
         Optional.ofNullable(records.get(claimed.getIdentity()))
             .filter(known -> known.getInstance().equals(claimed.getInstance()))
             .orElse(claimed);
-    VmDirectoryInventory inventory = VmDirectoryInventory.read(copy, owner, List.of());
-    CopyCheck.require(inventory, assumeComplete);
-    DirectoryRecord.Builder record =
-        owner.toBuilder()
-            .mergeFrom(begin(copy, path).build())
-            .clearOffered()
-            .clearAtStop()
-            .clearBeforeReboot()
-            .setDiffDoubt(COPIED)
-            .setUnsavedNanos(FileClock.nowNanos());
-    for (VmFileInfo file : inventory.files().values()) {
-      String name = file.name();
-      Placed identity = Placed.newBuilder().setIdentity(file.stamp().getIdentity()).build();
-      record.addBeforeReboot(file.stamp());
-      if (owner.containsPlaced(name)) {
-        record.putPlaced(
-            name, owner.getPlacedOrThrow(name).toBuilder().mergeFrom(identity).build());
-      }
-    }
-    for (var saved : owner.getPublishedMap().entrySet()) {
-      sourceInCopy(inventory, saved.getKey(), saved.getValue())
-          .map(file -> saved.getValue().toBuilder().setIdentity(file.stamp().getIdentity()))
-          .ifPresent(stamp -> record.putPublished(saved.getKey(), stamp.build()));
-    }
-    FileClock.awaitTick();
-    return record.build();
+    return CopiedRecords.of(owner, begin(copy, path).build(), copy, assumeComplete);
   }
 
   /** Lists the files of these directories, which may be copied while the agent is stopped. */
@@ -348,20 +283,6 @@ public final class VmDirectoryRecords {
     }
   }
 
-  /** Memory and state are often saved from files with other names, which the record only lists. */
-  private static Optional<VmFileInfo> sourceInCopy(
-      VmDirectoryInventory copy, String name, Placed saved) {
-    long bytes =
-        JournalMessages.file(copy.record().getLast(), name).map(SetFile::getSizeBytes).orElse(-1L);
-    return copy.record().getVmmSourcesList().stream()
-        .filter(any -> copy.vmmFiles().contains(name))
-        .flatMap(source -> copy.find(source).stream())
-        .filter(
-            file -> file.modifiedNanos() == saved.getModifiedNanos() && file.sizeBytes() == bytes)
-        .findFirst()
-        .or(() -> copy.find(name));
-  }
-
   /** Starts to use a record from {@link #ofCopy}. */
   void adopted(DirectoryRecord copy) {
     put(copy);
@@ -372,11 +293,6 @@ public final class VmDirectoryRecords {
   public static Predicate<DirectoryRecord> at(String path) {
     File directory = new File(path); // unlike a Path, it takes any text
     return record -> directory.equals(new File(record.getPath()));
-  }
-
-  /** Whether the VMM may have written pages for a save that the record does not show. */
-  public static boolean mayLackAttempts(DirectoryRecord record) {
-    return Stream.of(UNREAD, LOST, CLOCK_STEP, COPIED).anyMatch(record.getDiffDoubt()::endsWith);
   }
 
   /** The records of the directories that were there at the last sweep. */
@@ -405,36 +321,18 @@ public final class VmDirectoryRecords {
       AssetResolver.PlacedSet placed, VmFiles directory, KnownSet set) {
     PrepareSpec spec = placed.spec();
     try {
-      DirectoryRecord.Builder record =
-          begin(directory, spec.targetPath())
-              .setPrepared(set)
-              .setLast(set)
-              .setHolder(spec.holder())
-              .setMonitor(spec.vmm());
       Optional<DirectoryRecord> before = find(directory);
-      // A reused directory may still have files that the VMM wrote in an earlier run.
-      before.ifPresent(earlier -> record.addAllVmmSources(earlier.getVmmSourcesList()));
-      placed.owner().ifPresent(owner -> record.setUid(owner.uid()));
-      for (PlacementItem item : placed.items()) {
-        var file =
-            VmFileInfo.stampOf(directory.file(item.fileName())).toBuilder()
-                .setWritable(item.mode() == PlacementMode.COPY);
-        if (item.secret()
-            && !file.getWritable()
-            && item.source() instanceof PlacementSource.OfFile blob) {
-          file.setSecretBlob(blob.path().toString());
-        }
-        record.putPlaced(item.fileName(), file.build());
-      }
       DirectoryRecord fresh =
-          record.putAllStaleFiles(StaleDiffDetector.atPrepare(directory, record.build())).build();
+          PreparedRecords.fresh(
+              begin(directory, spec.targetPath()), before, placed, directory, set);
       DirectoryRecord next;
       if (directory.isNew(FilePlacer.MANIFEST)) {
         next = fresh;
       } else if (before.isPresent()) {
-        next = repeated(inThisBoot(directory, before.get()), fresh, directory::isNew);
+        next =
+            PreparedRecords.repeated(inThisBoot(directory, before.get()), fresh, directory::isNew);
       } else {
-        next = asLost(fresh);
+        next = DiffDoubts.asLost(fresh);
       }
       // After a crash, a repeated prepare knows the files only if their record came first.
       boolean early =
@@ -476,54 +374,6 @@ public final class VmDirectoryRecords {
       }
     }
     return placed -> grants.forEach(placed ? SharedMemoryReaders.Grant::forget : readers::failed);
-  }
-
-  /**
-   * A repeated prepare keeps the history, as it keeps the disks. Nothing shows for sure whether the
-   * VM runs on, or starts again from the set.
-   */
-  private static DirectoryRecord repeated(
-      DirectoryRecord before, DirectoryRecord fresh, Predicate<String> made) {
-    DirectoryRecord.Builder record = before.toBuilder();
-    boolean resumes =
-        fresh.getPrepared().getVariant().getFilesList().stream().anyMatch(VmFileRole::isSaved);
-    if (before.getSequence() > 0) {
-      String unknown = before.getDiffDoubt().endsWith(UNREAD) ? UNREAD : LOST;
-      record.setDiffDoubt(
-          quoting(
-                  "%s was prepared here again after the snapshot %s",
-                  fresh.getPrepared().getId(), before.getLast().getId())
-              + (mayLackAttempts(before) ? ", and " + unknown : ""));
-    } else {
-      // The VM may start from the prepared set again, without the pages that it has written so far.
-      if (before.getDiffDoubt().equals(REBOOTED)) {
-        record.clearDiffDoubt();
-      }
-      StaleDiffDetector.addTo(record, fresh.getStaleFilesMap());
-    }
-    if (!fresh.getMonitor().isEmpty()) {
-      record.setMonitor(fresh.getMonitor());
-    }
-    if (fresh.hasUid()) {
-      record.setUid(fresh.getUid());
-    }
-    fresh
-        .getPlacedMap()
-        .forEach(
-            (name, file) -> {
-              if (!file.getWritable() || made.test(name) || !before.containsPlaced(name)) {
-                record.putPlaced(name, file);
-              }
-              if (resumes
-                  && file.getWritable()
-                  && made.test(name)
-                  && !name.equals(VmSettingsFile.NAME)) {
-                record
-                    .setLast(before.getPrepared())
-                    .clearLastDiffs(); // a VM that runs on would need no new copy
-              }
-            });
-    return record.build();
   }
 
   private void countUser(AssetResolver.PlacedSet placed) {
@@ -592,7 +442,9 @@ public final class VmDirectoryRecords {
             : lost)) {
       // The lost record may have known of a refused diff.
       DirectoryRecord recovered =
-          (known == null || lost || known.getDiffDoubt().contains(LOST)) ? asLost(record) : record;
+          (known == null || lost || known.getDiffDoubt().contains(DiffDoubts.LOST))
+              ? DiffDoubts.asLost(record)
+              : record;
       put(recovered);
       recordReboot(recovered);
     }

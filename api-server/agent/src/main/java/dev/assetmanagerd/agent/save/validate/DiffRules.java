@@ -3,10 +3,10 @@ package dev.assetmanagerd.agent.save.validate;
 import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
 import static dev.assetmanagerd.agent.save.inventory.SaveMessages.rejected;
 
+import dev.assetmanagerd.agent.save.inventory.DiffDoubts;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.inventory.SaveFile;
 import dev.assetmanagerd.agent.save.inventory.StaleDiffDetector;
-import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.agent.v1.KnownSet;
@@ -72,13 +72,13 @@ record DiffRules(SaveWithAncestors history, SaveWarnings findings) {
     if (lacksSkippedPages(file)) {
       throw rejected(ErrorReason.DIFF_UNUSABLE, "files: the diff " + LACKS_PAGES, name);
     }
-    boolean unread = record.getDiffDoubt().equals(VmDirectoryRecords.UNREAD);
+    boolean unread = record.getDiffDoubt().equals(DiffDoubts.UNREAD);
     boolean vouchedFor =
         unread
             ? history.request().assumesConsistency()
             : record.hasPrepared()
                 && named.equals(parent)
-                && !record.getDiffDoubt().endsWith(VmDirectoryRecords.UNREAD);
+                && !record.getDiffDoubt().endsWith(DiffDoubts.UNREAD);
     if (!record.getDiffDoubt().isEmpty() && !vouchedFor) {
       findings.doubt(
           ErrorReason.DIFF_UNUSABLE,
@@ -149,8 +149,7 @@ record DiffRules(SaveWithAncestors history, SaveWarnings findings) {
             ErrorReason.DIFF_UNUSABLE,
             "files: " + whyStale(file) + IF_COMPLETE,
             file.source().name());
-      } else if (VmDirectoryRecords.mayLackAttempts(record)
-          && !history.request().assumesConsistency()) {
+      } else if (DiffDoubts.mayLackAttempts(record) && !history.request().assumesConsistency()) {
         findings.doubt(
             ErrorReason.DIFF_UNUSABLE,
             name,

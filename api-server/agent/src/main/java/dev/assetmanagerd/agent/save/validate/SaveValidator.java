@@ -1,10 +1,10 @@
 package dev.assetmanagerd.agent.save.validate;
 
 import com.google.common.collect.Sets;
+import dev.assetmanagerd.agent.save.inventory.DiffDoubts;
 import dev.assetmanagerd.agent.save.inventory.SaveFile;
 import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.save.inventory.SaveRequest;
-import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -128,7 +128,7 @@ public final class SaveValidator {
     List<SaveFile> memory =
         (input.memory().isEmpty() ? input.with(VmFileRole.UNKNOWN) : input.memory())
             .stream().filter(written::contains).toList();
-    boolean unknown = VmDirectoryRecords.mayLackAttempts(record);
+    boolean unknown = DiffDoubts.mayLackAttempts(record);
     if (input.memory().stream().anyMatch(history::isSuperseded)
         || memory.stream().anyMatch(history::predatesUnsavedSnapshot)) {
       if (!unknown) { // that doubt is harder to override, so it stays

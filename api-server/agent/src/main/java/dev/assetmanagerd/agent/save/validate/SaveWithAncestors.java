@@ -4,11 +4,11 @@ import static dev.assetmanagerd.agent.save.inventory.SaveMessages.quoting;
 
 import com.google.common.base.Ascii;
 import com.google.common.collect.Maps;
+import dev.assetmanagerd.agent.save.inventory.DiffDoubts;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.inventory.SaveFile;
 import dev.assetmanagerd.agent.save.inventory.SaveInput;
 import dev.assetmanagerd.agent.save.inventory.SaveRequest;
-import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.inventory.VmFileInfo;
 import dev.assetmanagerd.agent.save.inventory.VmFileInfo.Trait;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
@@ -77,7 +77,7 @@ public record SaveWithAncestors(SaveInput input, KnownSet parent, KnownSet origi
             .putAllOffered(found.getOfferedMap());
     if (!found.hasLast() || input.request().parent().equals(found.getLast().getId())) {
       fresh.putAllSkippedDiffs(found.getSkippedDiffsMap()).setMonitor(found.getMonitor());
-      if (VmDirectoryRecords.mayLackAttempts(found)) {
+      if (DiffDoubts.mayLackAttempts(found)) {
         fresh.setDiffDoubt(found.getDiffDoubt()).setUnsavedNanos(found.getUnsavedNanos());
       }
     } else {
@@ -159,7 +159,7 @@ public record SaveWithAncestors(SaveInput input, KnownSet parent, KnownSet origi
     boolean vouchedFor =
         memory.isDiff()
             && request().assumesConsistency()
-            && record().getDiffDoubt().equals(VmDirectoryRecords.UNREAD);
+            && record().getDiffDoubt().equals(DiffDoubts.UNREAD);
     return !vouchedFor && writtenNanos(memory) < record().getUnsavedNanos();
   }
 
