@@ -66,7 +66,6 @@ class WorkPerOperationTest {
           entry("AssetSearch.find rare word", "searches the names of at most 1000 channels"),
           entry("BlobQueries.eachStored", "streams all blobs into a backup"),
           entry("BlobQueries.liveReferences", SHARED),
-          entry("BlobQueries.usersOf", SHARED),
           entry("DeletedAssetRows.eachAt", SHARED),
           entry("DeletedAssetRows.filesAt", SHARED),
           entry("DeletedAssetRows.mentioning", SHARED),
@@ -82,6 +81,7 @@ class WorkPerOperationTest {
           entry("DeletedAssetRows.numbersOfSaves [reused, [", "see RECOVER_ERASURE"),
           entry("DeletedAssetRows.total", TOTAL),
           entry("HostVmPermissions.hasBytes", SAME_BYTES),
+          entry("HostVmPermissions.hasImageAt", SAME_BYTES),
           entry("LeaseQueries.leasedChecksums", SAME_BYTES),
           entry(
               "RecoveryRecordRows.stillNaming",

@@ -286,16 +286,15 @@ public final class AssetRegistration {
 
   /** Empty if an image has the same blob. A deleted save is named by its location. */
   private static Optional<Asset> saveAt(RegistryView view, String location) {
-    List<Asset> users = view.blobs().usersOf(location, MAX_REPLACED);
-    HostVmPermissions saves = new HostVmPermissions(view.context(), "");
+    List<Asset> users = view.blobs().usersOf(location, 1);
     if (users.isEmpty()) {
       return Sha256.ofLocation(location)
           .filter(digest -> view.erasures().isFormer(digest.hex()))
           .map(any -> Asset.newBuilder().setId(location).build());
     }
-    return users.stream().allMatch(user -> saves.isOfSnapshot(user.getId()))
-        ? Optional.of(users.get(0))
-        : Optional.empty();
+    return new HostVmPermissions(view.context(), "").hasImageAt(location)
+        ? Optional.empty()
+        : Optional.of(users.get(0));
   }
 
   /** A name made of a digest must have the bytes of that digest, because uploads rely on it. */

@@ -209,14 +209,14 @@ public final class BlobQueries {
         sql, sql.list(STORED_AT, AssetRows::fromRow, location, backend.getNumber(), limit));
   }
 
-  /** Assets of any status and backend at a location. Files of saves come last. */
+  /** Assets of any status and backend at a location, in any order. */
   public List<Asset> usersOf(String location, int limit) {
     return AssetRows.withLabels(
         sql,
         sql.list(
             "SELECT "
                 + AssetRows.COLUMNS
-                + " FROM assets AS a INDEXED BY assets_by_location WHERE a.location = ? ORDER BY a.type LIMIT ?",
+                + " FROM assets AS a INDEXED BY assets_by_location WHERE a.location = ? LIMIT ?",
             AssetRows::fromRow,
             location,
             limit));

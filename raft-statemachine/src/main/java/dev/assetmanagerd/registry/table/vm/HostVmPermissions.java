@@ -40,6 +40,15 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
     return holds(id, (column, bind) -> ofSnapshot(column));
   }
 
+  /** Whether an asset at the location is neither a save nor a file of one. */
+  public boolean hasImageAt(String location) {
+    return context.sql.exists(
+        "SELECT 1 FROM assets AS a INDEXED BY assets_by_location WHERE a.location = ? AND NOT "
+            + ofSnapshot("a.id")
+            + " LIMIT 1",
+        location);
+  }
+
   private boolean holds(String id, BiFunction<String, Function<Object, String>, String> condition) {
     List<Object> arguments = new ArrayList<>(List.of(id));
     String query =
