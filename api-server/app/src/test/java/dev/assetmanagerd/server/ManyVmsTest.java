@@ -56,7 +56,9 @@ class ManyVmsTest extends SnapshotFixture {
 
   private TestAgent host(String id, String... options) throws Exception {
     TestAgent agent = agent(id, ObjectArrays.concat(options, "CACHE_PEERS=false"));
-    soon(() -> assertThat(hosts()).contains(id));
+    // The answer to a report names the members, and offers the bucket. A host is listed before
+    // that.
+    soon(() -> assertThat(agent.saved().getMembersList()).isNotEmpty());
     return agent;
   }
 
