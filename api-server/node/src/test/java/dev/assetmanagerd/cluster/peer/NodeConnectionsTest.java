@@ -27,6 +27,8 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -37,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -95,6 +98,26 @@ class NodeConnectionsTest {
           .as("expected %s", other)
           .isInstanceOf(ClusterUnavailableException.class)
           .hasMessageContaining("another cluster answers");
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void nodeIsReachedAgainAfterItsHostWasLostDuringAHandshake() throws Exception {
+    node.index = CompletableFuture.completedFuture(42L);
+    server.shutdownNow().awaitTermination();
+    Socket silent;
+    try (ServerSocket hung = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      var unused = links.readIndex("n2", seconds(1));
+      silent = hung.accept();
+    }
+
+    try (silent) {
+      server = serve(port);
+      Awaitility.await()
+          .atMost(Duration.ofSeconds(60))
+          .ignoreExceptions()
+          .until(() -> links.readIndex("n2", seconds(2)).get() == 42);
     }
   }
 
