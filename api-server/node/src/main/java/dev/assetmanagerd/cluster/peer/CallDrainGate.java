@@ -1,6 +1,10 @@
 package dev.assetmanagerd.cluster.peer;
 
+import com.linecorp.armeria.common.HttpRequest;
+import com.linecorp.armeria.common.ShuttingDownException;
+import com.linecorp.armeria.server.DecoratingHttpServiceFunction;
 import dev.assetmanagerd.connect.CallEndNotifier;
+import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -24,6 +28,26 @@ public final class CallDrainGate implements ServerInterceptor {
       return NodeErrors.refuse(call, Reason.STOPPING, "this node is stopping");
     }
     return CallEndNotifier.startCall(next, call, headers, this::leave);
+  }
+
+  /**
+   * When Armeria closes its connections, it ends the requests that it has just read with a bare
+   * 503, whose outcome the caller cannot know. Such a call is served again, and so gets its
+   * refusal.
+   */
+  public DecoratingHttpServiceFunction refusingLastCalls(RpcHttpService calls) {
+    return (service, context, request) ->
+        isClosed() && calls.paths().contains(context.path())
+            ? service
+                .serve(context, request)
+                .recover(
+                    ShuttingDownException.class,
+                    stopped -> calls.serve(context, HttpRequest.of(request.headers())))
+            : service.serve(context, request);
+  }
+
+  private synchronized boolean isClosed() {
+    return closed;
   }
 
   /**

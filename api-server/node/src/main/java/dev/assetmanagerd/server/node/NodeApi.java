@@ -135,6 +135,7 @@ final class NodeApi {
       ConsolePages.bindTo(builder);
     }
     pages.bindTo(builder);
+    builder.decorator(gate.refusingLastCalls(rpc.httpService()));
     builder.decorator(HttpServers.closingConnections(member.health()::isStopping));
     builder.decorator(new LocalNodeRedirect(this::otherMembers, resources.io()));
     Server server = builder.build();
