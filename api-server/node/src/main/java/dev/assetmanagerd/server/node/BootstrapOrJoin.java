@@ -3,6 +3,7 @@ package dev.assetmanagerd.server.node;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.common.HttpStatus;
 import com.linecorp.armeria.server.ServerBuilder;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.cluster.member.ClusterBootstrap;
 import dev.assetmanagerd.cluster.member.ClusterJoin;
 import dev.assetmanagerd.config.HostPort;
@@ -23,6 +24,9 @@ import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.setup.TlsSetup;
 import io.grpc.ServerInterceptors;
 import java.io.IOException;
+import java.net.BindException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -144,8 +148,22 @@ final class BootstrapOrJoin implements AutoCloseable {
                     NodeStatus.newBuilder().setNodeId(configured.nodeId()).build()))
         .bindTo(server);
     server.serviceUnder("/", (context, request) -> HttpResponse.of(HttpStatus.SERVICE_UNAVAILABLE));
+    early.add(() -> awaitFree(address)); // runs after the server has closed
     HttpServers.start(server.build(), address, "PORT", early);
     answering.run();
+  }
+
+  /** A process that the JVM is spawning has a copy of every listening socket for a moment. */
+  static void awaitFree(HostPort address) throws IOException {
+    for (int attempt = 0; attempt < 100; attempt++) {
+      try (Socket probe = new Socket()) { // it does not listen, so a copy of it does no harm
+        probe.setReuseAddress(true);
+        probe.bind(new InetSocketAddress(address.host(), address.port()));
+        return;
+      } catch (BindException inUse) {
+        Await.pauseUninterruptibly(Duration.ofMillis(10));
+      }
+    }
   }
 
   /** The API's port is free when this returns. */
