@@ -56,8 +56,7 @@ class ManyVmsTest extends SnapshotFixture {
 
   private TestAgent host(String id, String... options) throws Exception {
     TestAgent agent = agent(id, ObjectArrays.concat(options, "CACHE_PEERS=false"));
-    // The answer to a report names the members, and offers the bucket. A host is listed before
-    // that.
+    // The answer to a report offers the bucket, and comes after the host is listed.
     soon(() -> assertThat(agent.saved().getMembersList()).isNotEmpty());
     return agent;
   }

@@ -17,6 +17,9 @@ public final class SaveArrival {
 
   final @Nullable InetAddress caller;
 
+  /** The caller's idempotency key; empty if it has sent none. */
+  final String key;
+
   /** Of the first call that named the same files. */
   long firstNanos;
 
@@ -26,7 +29,11 @@ public final class SaveArrival {
   /** Of the last call that named other files, which nobody will read; 0 if there was none. */
   long unreadNanos;
 
-  private SaveArrival(long nanos, @Nullable InetAddress caller) {
+  /** Whether a dropped call was more than a repetition of this one. */
+  boolean standsForOthers;
+
+  private SaveArrival(long nanos, @Nullable InetAddress caller, String key) {
+    this.key = key;
     this.firstNanos = nanos;
     this.lastNanos = nanos;
     this.caller = caller;
@@ -36,27 +43,25 @@ public final class SaveArrival {
   public static Context now() {
     InetAddress caller =
         CallScope.current().caller() instanceof InetSocketAddress from ? from.getAddress() : null;
-    return Context.current().withValue(KEY, new SaveArrival(FileClock.nowNanos(), caller));
+    return Context.current()
+        .withValue(KEY, new SaveArrival(FileClock.nowNanos(), caller, SaveCallHandler.callerKey()));
   }
 
-  static Context at(long nanos) {
-    return Context.current().withValue(KEY, new SaveArrival(nanos, null));
+  static Context at(long nanos, String key) {
+    return Context.current().withValue(KEY, new SaveArrival(nanos, null, key));
   }
 
   static SaveArrival current() {
     return Objects.requireNonNullElseGet(
-        KEY.get(), () -> new SaveArrival(FileClock.nowNanos(), null));
+        KEY.get(), () -> new SaveArrival(FileClock.nowNanos(), null, ""));
   }
 
-  void standFor(SaveArrival dropped, boolean sameFiles) {
+  void standFor(SaveArrival dropped, boolean sameFiles, boolean sameCall) {
+    standsForOthers |= dropped.standsForOthers || !sameCall;
     if (sameFiles) {
       firstNanos = Math.min(firstNanos, dropped.firstNanos);
     }
     lastNanos = Math.max(lastNanos, dropped.lastNanos);
     unreadNanos = Math.max(unreadNanos, sameFiles ? dropped.unreadNanos : dropped.lastNanos);
-  }
-
-  boolean standsForOthers() {
-    return firstNanos < lastNanos || unreadNanos != 0;
   }
 }

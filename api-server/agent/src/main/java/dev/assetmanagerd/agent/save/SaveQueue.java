@@ -23,7 +23,18 @@ public final class SaveQueue {
   private record Route(Message target, @Nullable InetAddress caller) {}
 
   private record Waiting(
-      Runnable task, Context context, SaveArrival arrival, Route route, List<SnapshotFile> files) {}
+      Runnable task,
+      Context context,
+      SaveArrival arrival,
+      Route route,
+      Message request,
+      List<SnapshotFile> files) {
+    boolean repeats(Waiting other) {
+      return !arrival.key.isEmpty()
+          && arrival.key.equals(other.arrival.key)
+          && request.equals(other.request);
+    }
+  }
 
   private final Deque<Waiting> waiting = new ArrayDeque<>();
 
@@ -48,7 +59,8 @@ public final class SaveQueue {
     }
     SaveArrival arrival = SaveArrival.current();
     waiting.add(
-        new Waiting(task, Context.current(), arrival, new Route(target, arrival.caller), files));
+        new Waiting(
+            task, Context.current(), arrival, new Route(target, arrival.caller), request, files));
     dropAbandoned();
   }
 
@@ -68,7 +80,9 @@ public final class SaveQueue {
       }
       Waiting later = kept.putIfAbsent(call.route(), call);
       if (later != null) {
-        later.arrival().standFor(call.arrival(), later.files().equals(call.files()));
+        later
+            .arrival()
+            .standFor(call.arrival(), later.files().equals(call.files()), later.repeats(call));
         latestFirst.remove();
       }
     }

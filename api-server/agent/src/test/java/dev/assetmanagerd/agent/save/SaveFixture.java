@@ -330,6 +330,9 @@ abstract class SaveFixture {
         call.getFilesList(), inventory -> SaveVmAdapter.request(call.build(), claim, inventory));
   }
 
+  /** Whether calls have the idempotency key of an accepted save. */
+  boolean replay;
+
   Publication take(List<SnapshotFile> named, Function<VmDirectoryInventory, SaveRequest> adapter)
       throws IOException {
     calls++;
@@ -338,8 +341,7 @@ abstract class SaveFixture {
     try {
       return new SaveIntake(records, placement, heap)
           .take(
-              new SaveIntake.Call(
-                  path, VmDirectoryRecords.at(path), named, /* replay= */ false, adapter),
+              new SaveIntake.Call(path, VmDirectoryRecords.at(path), named, replay, adapter),
               (directory, input) -> {
                 try {
                   return pipeline.run(directory, input, receipt);
@@ -355,7 +357,7 @@ abstract class SaveFixture {
   @CanIgnoreReturnValue
   Publication run(List<SnapshotFile> named, Function<VmDirectoryInventory, SaveRequest> adapter)
       throws IOException {
-    Context arrived = SaveArrival.at(nowNanos());
+    Context arrived = SaveArrival.at(nowNanos(), "");
     Context before = arrived.attach();
     try {
       Publication save = take(named, adapter);
