@@ -192,9 +192,8 @@ public record SaveAndReleaseWaiter(
 
   private static void requireIntact(Save save) {
     if (save.getDamaged()) {
-      throw ErrorReason.SAVE_DAMAGED.addTo(
-          ApiErrors.dataLoss(
-              "name: the store has lost bytes of the save " + ApiErrors.quoted(save.getId())),
+      throw ErrorReason.SAVE_DAMAGED.error(
+          "name: the store has lost bytes of the save " + ApiErrors.quoted(save.getId()),
           Map.of("save_id", save.getId()));
     }
   }

@@ -67,9 +67,8 @@ public abstract class RemoteCommand extends PrintingCommand {
     return Duration.ofSeconds(30);
   }
 
-  /** The value of {@code --timeout}, if it is given. */
-  protected final Optional<Duration> givenTimeout() {
-    return Optional.ofNullable(timeout);
+  protected final AgentCallRetry retry(NodeClient client) {
+    return new AgentCallRetry(client, Optional.ofNullable(timeout), err());
   }
 
   @Override

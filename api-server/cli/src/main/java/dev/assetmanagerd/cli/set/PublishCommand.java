@@ -1,17 +1,16 @@
 package dev.assetmanagerd.cli.set;
 
+import dev.assetmanagerd.cli.base.AgentCallRetry;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
-import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.set.v1.AwaitSnapshotRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
 import dev.assetmanagerd.set.v1.PublishSnapshotRequest;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
-import io.grpc.Status;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,8 +28,6 @@ import picocli.CommandLine.Parameters;
         "Stores the files of a paused VM as a snapshot, and waits for the upload. Call the agent of the VM's host. The snapshot can only be resumed on the same kind of CPU.")
 final class PublishCommand extends MutatingCommand {
   private static final Duration TIMEOUT = Duration.ofHours(1);
-  private static final Duration PAUSE = Duration.ofMillis(500);
-  private static final int MAX_QUICK_FAILURES = 20;
 
   @Parameters(index = "0", paramLabel = "DIR", description = "The VM's directory.")
   private Path directory = Path.of("");
@@ -116,7 +113,7 @@ final class PublishCommand extends MutatingCommand {
         err().println("the VM may go on; waiting until " + response.getId() + " is durable");
         err().flush();
       }
-      var unused = await(client, response.getId());
+      var unused = await(retry(client), response.getId());
     }
     // Whole ids: short ones match nothing until the set is durable.
     TextTable table = new TextTable("ID", "STATE", "LEASE");
@@ -156,34 +153,10 @@ final class PublishCommand extends MutatingCommand {
     return request.build();
   }
 
-  /**
-   * Asks one agent only, because no other knows of the upload. It ends each long call with
-   * UNAVAILABLE.
-   */
-  private static CreateSetResponse await(NodeClient client, String id) {
+  private static CreateSetResponse await(AgentCallRetry retry, String id) {
     var request = AwaitSnapshotRequest.newBuilder().setId(id).build();
-    try (NodeClient agent = client.forNodes(List.of(client.lastEndpoint()), ENDLESS)) {
-      int quickFailures = 0;
-      while (true) {
-        long begun = System.nanoTime();
-        try {
-          return agent.read(SetServiceGrpc.getAwaitSnapshotMethod(), request);
-        } catch (CallFailedException e) {
-          if (e.code() != Status.Code.UNAVAILABLE && e.code() != Status.Code.DEADLINE_EXCEEDED) {
-            throw e;
-          }
-          quickFailures = System.nanoTime() - begun < PAUSE.toNanos() ? quickFailures + 1 : 0;
-          if (quickFailures == MAX_QUICK_FAILURES || agent.deadline().isExpired()) {
-            throw new CallFailedException(
-                e.code(),
-                e.reason(),
-                /* outcomeUnknown= */ true,
-                e.getMessage() + "; ask again with \"set wait " + id + '"');
-          }
-        }
-        NodeClient.pause(PAUSE, true);
-      }
-    }
+    return retry.await(
+        "set wait " + id, agent -> agent.read(SetServiceGrpc.getAwaitSnapshotMethod(), request));
   }
 
   @Command(
@@ -201,7 +174,7 @@ final class PublishCommand extends MutatingCommand {
 
     @Override
     protected int run(NodeClient client) {
-      CreateSetResponse response = await(client, id);
+      CreateSetResponse response = await(retry(client), id);
       return print(response, AssetTable.of(List.of(response.getAsset())));
     }
   }

@@ -4,6 +4,7 @@ import com.google.common.collect.ImmutableSet;
 import dev.assetmanagerd.cli.asset.DiskOptions;
 import dev.assetmanagerd.cli.asset.FileOwnerOption;
 import dev.assetmanagerd.cli.asset.VmSettingsOptions;
+import dev.assetmanagerd.cli.base.AgentCallRetry;
 import dev.assetmanagerd.cli.base.Output;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
@@ -20,6 +21,7 @@ import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import dev.assetmanagerd.vm.v1.VmResponse;
 import dev.assetmanagerd.vm.v1.VmServiceGrpc;
 import io.grpc.Channel;
+import io.grpc.Status;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -101,8 +103,7 @@ final class VmOwnerCommands {
       settings.settings().ifPresent(request::setSettings);
       Function<Channel, PrepareVmResponse> call =
           NodeClient.unary(VmServiceGrpc.getPrepareVmMethod(), request.build()).compose(owner::in);
-      PrepareVmResponse response =
-          new AgentCallRetry(client, givenTimeout(), err()).repeat(agent -> change(agent, call));
+      PrepareVmResponse response = retry(client).repeat(agent -> change(agent, call));
       warn(response.getWarningsList());
       if (output() == Output.name) {
         return print(response, response.getAction());
@@ -211,7 +212,7 @@ final class VmOwnerCommands {
         wait.setOwnershipToken(response.getOwnershipToken());
         VmResponse durable;
         try {
-          durable = new AgentCallRetry(client, givenTimeout(), err()).untilDurable(wait.build());
+          durable = untilDurable(retry(client), wait.build());
         } catch (CallFailedException e) {
           throw NEVER_DURABLE.contains(e.reason()) ? e : e.withUnknownOutcome();
         }
@@ -222,6 +223,24 @@ final class VmOwnerCommands {
       table.add(response.getSaveId(), noWait ? "uploading" : "durable");
       return print(response, table);
     }
+  }
+
+  private static VmResponse untilDurable(AgentCallRetry retry, AwaitVmRequest request) {
+    String again = "vm wait " + request.getName();
+    var response =
+        retry.await(again, agent -> agent.read(VmServiceGrpc.getAwaitVmMethod(), request));
+    // Agents before 0.4.0 ignore the id, and only warn if they cannot confirm a run's last save.
+    String id = request.getSaveId();
+    ErrorReason reason = ErrorReason.SAVE_UNCONFIRMED;
+    boolean ignored = !response.getSaveId().equals(id) && request.getOwnershipToken().isEmpty();
+    boolean warned =
+        Warnings.of(response).stream().anyMatch(one -> one.getReason().equals(reason.name()));
+    boolean isHead = !id.isEmpty() && response.getVm().getHead().getId().equals(id);
+    if ((ignored || warned) && !isHead && !request.getReleaseOnly()) {
+      String text = "the agent cannot confirm that the save is durable; keep the VM's directory";
+      throw new CallFailedException(Status.Code.FAILED_PRECONDITION, reason, false, text);
+    }
+    return response;
   }
 
   @Command(
@@ -265,8 +284,7 @@ final class VmOwnerCommands {
       var request = AwaitVmRequest.newBuilder().setName(name).setOwnershipToken(token);
       Optional.ofNullable(saveId).ifPresent(request::setSaveId);
       request.setReleaseOnly(releaseOnly);
-      VmResponse response =
-          new AgentCallRetry(client, givenTimeout(), err()).untilDurable(request.build());
+      VmResponse response = untilDurable(retry(client), request.build());
       warn(response.getWarningsList());
       return print(response, VmTables.of(List.of(response.getVm())));
     }

@@ -415,14 +415,11 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
    */
   public void recordResult(VmRecord.Builder vm, boolean cutShort) {
     if (vm.hasOwner() && FormatFeature.CLAIM_RESULTS.isIn(formatLevel)) {
-      List<ClaimResult> earlier = vm.getResultsList().stream().limit(MAX_ENDED_CLAIMS - 1).toList();
-      vm.clearResults()
-          .addResults(
-              ClaimResult.newBuilder()
-                  .setClaim(vm.getClaim())
-                  .setSaveNumber(vm.getSaveNumber())
-                  .setCutShort(cutShort))
-          .addAllResults(earlier);
+      var result = ClaimResult.newBuilder().setClaim(vm.getClaim()).setCutShort(cutShort);
+      vm.addResults(0, result.setSaveNumber(vm.getSaveNumber()));
+      if (vm.getResultsCount() > MAX_ENDED_CLAIMS) {
+        vm.removeResults(MAX_ENDED_CLAIMS);
+      }
     }
   }
 

@@ -77,26 +77,14 @@ public record DurableSaveWaiter(ClusterClient cluster, SaveJournal journal, Uplo
             .orElse(entry)
             .getDurable();
     var request =
-        DescribeAssetsRequest.newBuilder()
-            .addAssetIds(set.getId())
-            .addAssetIds(last.getId())
-            .build();
+        DescribeAssetsRequest.newBuilder().addAssetIds(set.getId()).addAssetIds(last.getId());
     return cluster
-        .call(AgentServiceGrpc.getDescribeAssetsMethod(), request, new Metadata())
+        .call(AgentServiceGrpc.getDescribeAssetsMethod(), request.build(), new Metadata())
         .thenApply(
             reply -> {
-              List<Asset> found =
-                  reply.message().getAssetsList().stream().map(KnownAsset::getAsset).toList();
-              Optional<Asset> same =
-                  found.stream()
-                      .filter(
-                          one ->
-                              one.getId().equals(set.getId())
-                                  && one.getChecksum().equals(set.getChecksum()))
-                      .findAny();
-              if (same.isEmpty()
-                  && found.stream().noneMatch(one -> one.getChecksum().equals(last.getChecksum()))
-                  && journal.pending().stream().noneMatch(replaces)) {
+              List<KnownAsset> found = reply.message().getAssetsList();
+              Optional<Asset> same = find(set, found).or(() -> find(last, found));
+              if (same.isEmpty() && journal.pending().stream().noneMatch(replaces)) {
                 throw ErrorReason.SAVE_DISCARDED.error(
                     "id: snapshot "
                         + ApiErrors.quoted(set.getId())
@@ -104,21 +92,23 @@ public record DurableSaveWaiter(ClusterClient cluster, SaveJournal journal, Uplo
                         + " when the cluster was restored from a backup",
                     Map.of("save_id", set.getId()));
               }
-              if (same.isEmpty()) {
-                found.stream()
-                    .filter(one -> one.getChecksum().equals(last.getChecksum()))
-                    .forEach(DurableSaveWaiter::whole);
-              }
-              return same.orElse(set);
+              same.ifPresent(DurableSaveWaiter::whole);
+              return find(set, found).orElse(set);
             });
   }
 
+  private static Optional<Asset> find(Asset set, List<KnownAsset> found) {
+    return found.stream()
+        .map(KnownAsset::getAsset)
+        .filter(
+            one -> one.getId().equals(set.getId()) && one.getChecksum().equals(set.getChecksum()))
+        .findAny();
+  }
+
   private CompletableFuture<Asset> stored(String id) {
+    var request = GetSetRequest.newBuilder().setId(id).build();
     return cluster
-        .call(
-            SetServiceGrpc.getGetSetMethod(),
-            GetSetRequest.newBuilder().setId(id).build(),
-            new Metadata())
+        .call(SetServiceGrpc.getGetSetMethod(), request, new Metadata())
         .handle(
             (reply, failure) -> {
               if (failure == null) {

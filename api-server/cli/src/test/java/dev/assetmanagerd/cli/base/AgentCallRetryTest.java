@@ -1,8 +1,7 @@
-package dev.assetmanagerd.cli.vm;
+package dev.assetmanagerd.cli.base;
 
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.client.ErrorReason;
