@@ -57,7 +57,7 @@ final class ScrubTest {
           .as("at %s", node)
           .isEqualTo(content.sha256());
     }
-    assertThat(Files.readString(holder.logFile())).contains("it is quarantined");
+    assertThat(Files.readString(holder.logFile())).contains("it is deleted");
     cluster.assertReplicasEqual();
   }
 

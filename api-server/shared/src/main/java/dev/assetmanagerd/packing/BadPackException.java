@@ -6,7 +6,7 @@ import java.io.IOException;
 public final class BadPackException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  public BadPackException(String problem) {
+  BadPackException(String problem) {
     super("the pack is damaged: " + problem);
   }
 }

@@ -42,8 +42,8 @@ import org.slf4j.LoggerFactory;
  * its size and digest are verified and it is flushed. The cache never exceeds its limit: space is
  * reserved before a fetch begins, and {@link CacheEvictionPolicy} evicts files for it, except those
  * that are held or pinned. Files are kept across restarts. A file that has changed since it was
- * verified is verified again before anybody gets it, and quarantined if it is damaged. Reflinks
- * share blocks, so after any damage all files are verified again.
+ * verified is verified again before anybody gets it, and deleted if it is damaged. Reflinks share
+ * blocks, so after any damage all files are verified again.
  *
  * <p>Evicting a file removes only the cache's name for it. Hard links in VMs' directories stay, and
  * use disk space until they are deleted.
@@ -78,10 +78,8 @@ public final class BlobCache implements AutoCloseable {
       throws IOException {
     this.options = options;
     this.files = files;
-    CacheQuarantine quarantine = new CacheQuarantine(files);
-    this.contents =
-        new CacheContents(files, options.maxBytes(), quarantine, scheduler.clock(), counters);
-    this.space = new CacheEvictionPolicy(contents, quarantine, pinned);
+    this.contents = new CacheContents(files, options.maxBytes(), scheduler.clock(), counters);
+    this.space = new CacheEvictionPolicy(contents, pinned);
     this.verifier = new CacheVerifier(files, contents);
     int streams = options.concurrency() * options.rangesAtATime();
     // Twice the threads needed, because some may still be blocked on abandoned sources until those
@@ -126,7 +124,8 @@ public final class BlobCache implements AutoCloseable {
    */
   public LocalBlob hold(BlobFetchRequest wanted, Duration timeout, BooleanSupplier givenUp)
       throws IOException {
-    Optional<CacheEntry> hit = contents.holdVerified(wanted.digest(), wanted.sparseDigest());
+    Optional<CacheEntry> hit =
+        contents.holdVerified(wanted.digest(), true, Optional.of(wanted.sparseDigest()));
     if (hit.isPresent()) {
       counters.hits.increment();
       return checked(hit.get(), wanted.sizeBytes());
@@ -153,7 +152,7 @@ public final class BlobCache implements AutoCloseable {
    * @throws WrongBytesException if the blob has another size
    */
   public Optional<LocalBlob> holdCached(Sha256 digest, long sizeBytes) throws IOException {
-    Optional<CacheEntry> hit = verifier.holdVerified(digest);
+    Optional<CacheEntry> hit = verifier.holdVerified(digest, Optional.empty());
     if (hit.isEmpty()) {
       return Optional.empty();
     }
@@ -173,11 +172,18 @@ public final class BlobCache implements AutoCloseable {
 
   private LocalBlob held(CacheEntry entry) {
     Path path = files.path(entry.digest);
+    long modified = entry.modifiedNanos;
     AtomicBoolean closed = new AtomicBoolean();
     return new LocalBlob() {
       @Override
       public Path path() {
         return path;
+      }
+
+      @Override
+      public boolean isIntact() throws IOException {
+        return verifier.isRight(entry)
+            && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified;
       }
 
       @Override
@@ -196,7 +202,7 @@ public final class BlobCache implements AutoCloseable {
    * @param offset where to begin; beyond the end there is nothing to read
    */
   public Optional<CachedBlob> openCached(Sha256 digest, long offset) throws IOException {
-    Optional<CacheEntry> there = contents.holdVerified(digest, false);
+    Optional<CacheEntry> there = contents.holdVerified(digest, false, Optional.empty());
     if (there.isEmpty()) {
       return Optional.empty();
     }
@@ -291,12 +297,8 @@ public final class BlobCache implements AutoCloseable {
     contents.peek(digest).ifPresent(entry -> contents.evict(entry, new HashSet<>()));
   }
 
-  /**
-   * Deletes the files of these blobs, and all quarantined files. Returns false if one of the blobs
-   * remains, because it is in use.
-   */
+  /** Deletes the files of these blobs. Returns false if one remains, because it is in use. */
   public boolean erase(Collection<Sha256> digests) {
-    space.clearQuarantine();
     digests.forEach(this::evict);
     return digests.stream().noneMatch(this::has);
   }
@@ -359,40 +361,16 @@ public final class BlobCache implements AutoCloseable {
     return contents.digests();
   }
 
-  /**
-   * Reads a file again to verify it. If it is damaged or cannot be read, it is quarantined, and
-   * fetched again when it is next needed.
-   *
-   * @return false if it was damaged; true if it is intact or not on this host
-   */
+  /** Reads a file again. Returns false if it was damaged or unreadable, and is now deleted. */
   public boolean verify(Sha256 digest) throws IOException {
-    return check(digest, entry -> verifier.verify(entry, bytes -> {}) != Recheck.WRONG);
+    return recheck(digest, bytes -> {}) != Recheck.WRONG;
   }
 
-  /** Like {@link #verify}, but compares only the file's CRC if that is known. */
-  public boolean verifyQuickly(Sha256 digest) throws IOException {
-    return check(digest, verifier::isRight);
-  }
-
-  /**
-   * Runs a quick check before a VM uses a file. Like {@link #verifyQuickly}, but skips a large file
-   * that was checked recently.
-   */
+  /** Checks a file before a VM uses it, unless it is large and was checked recently. */
   public void quickCheck(Sha256 digest) throws IOException {
-    var unused = check(digest, verifier::quickCheck);
-  }
-
-  private interface Check {
-    boolean passes(CacheEntry entry) throws IOException;
-  }
-
-  /** Holds a file during a check, so that it is not evicted. An absent file passes. */
-  private boolean check(Sha256 digest, Check check) throws IOException {
-    Optional<CacheEntry> held = contents.hold(digest, true);
-    try {
-      return held.isEmpty() || check.passes(held.get());
-    } finally {
-      held.ifPresent(contents::release);
+    Optional<CacheEntry> there = contents.peek(digest);
+    if (there.isPresent()) {
+      verifier.quickCheck(there.get());
     }
   }
 
@@ -415,7 +393,7 @@ public final class BlobCache implements AutoCloseable {
   }
 
   /**
-   * Counts the files that were evicted to free space, quarantined or lost, rather than removed by
+   * Counts the files that were evicted to free space, damaged or lost, rather than removed by
    * {@link #evict}.
    */
   public long losses() {
@@ -426,21 +404,20 @@ public final class BlobCache implements AutoCloseable {
   public enum Recheck {
     /** The content matches the digest. */
     RIGHT,
-    /** It was damaged or could not be read, and is quarantined. */
+    /** It was damaged or could not be read, and is deleted. */
     WRONG,
     /** It is not in the cache, or was evicted meanwhile. */
     GONE
   }
 
   /**
-   * Verifies a file like {@link #verify}, but slowly and in the background: this does not count as
-   * a use, and the file may be evicted meanwhile.
+   * Verifies a file like {@link #verify}, at the caller's pace.
    *
    * @param pace gets the number of bytes after each read, and may wait
    */
   public Recheck recheck(Sha256 digest, LongConsumer pace) throws IOException {
-    Optional<CacheEntry> there = contents.peek(digest);
-    return there.isEmpty() ? Recheck.GONE : verifier.verify(there.get(), pace);
+    CacheEntry entry = contents.peek(digest).orElse(null);
+    return entry == null ? Recheck.GONE : verifier.verify(entry, entry.sparseDigest, pace);
   }
 
   /** Returns the counters since the cache was opened. */

@@ -1,6 +1,5 @@
 package dev.assetmanagerd.storage.cache;
 
-import dev.assetmanagerd.storage.cache.BlobCache.Recheck;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
@@ -23,29 +22,13 @@ record BlobFetcher(
 
   /** Runs a fetch. The returned entry is protected from eviction until the caller releases it. */
   CacheEntry run(InFlightFetch flight) throws IOException, InterruptedException {
-    Optional<CacheEntry> there = contents.holdVerified(flight.digest, flight.sparseDigest);
-    if (there.isEmpty()) {
-      there = verified(flight);
-    }
-    return there.isPresent() ? there.get() : fetch(flight);
-  }
-
-  private Optional<CacheEntry> verified(InFlightFetch flight) throws IOException {
-    Optional<CacheEntry> there = contents.hold(flight.digest, true);
-    if (there.isEmpty()) {
-      return there;
-    }
-    boolean right = false;
+    Optional<CacheEntry> there;
     try {
-      right = verifier.verify(there.get(), flight.sparseDigest, bytes -> {}) == Recheck.RIGHT;
-      return right ? there : Optional.empty();
+      there = verifier.holdVerified(flight.digest, Optional.of(flight.sparseDigest));
     } catch (IOException e) {
       throw new CacheDiskException("cannot read a cached file to verify its checksum", e);
-    } finally {
-      if (!right) {
-        contents.release(there.get());
-      }
     }
+    return there.isPresent() ? there.get() : fetch(flight);
   }
 
   private CacheEntry fetch(InFlightFetch flight) throws IOException, InterruptedException {
@@ -68,7 +51,7 @@ record BlobFetcher(
     contents.markUnverified(entry);
     new BlockIndexFiles(files).delete(entry.digest);
     try {
-      var unused = ranges.submit(() -> verifier.verify(entry, bytes -> {}));
+      var unused = ranges.submit(() -> verifier.verify(entry, entry.sparseDigest, bytes -> {}));
     } catch (RejectedExecutionException e) {
       // The next caller that needs the file verifies it.
     }

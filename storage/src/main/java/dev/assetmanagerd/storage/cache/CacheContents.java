@@ -28,10 +28,10 @@ import org.slf4j.LoggerFactory;
  * The files in a cache, their users, and the space that is left. {@link CacheEvictionPolicy} makes
  * more space.
  *
- * <p>Space is reserved before the first byte of a blob arrives. Files, reservations and quarantined
- * files never exceed the limit together. Names are added and removed under this object's lock, so
- * that an eviction never hits a file that has just come back under the same name. The bytes are
- * deleted without the lock.
+ * <p>Space is reserved before the first byte of a blob arrives. Files and reservations never exceed
+ * the limit together. Names are added and removed under this object's lock, so that an eviction
+ * never hits a file that has just come back under the same name. The bytes are deleted without the
+ * lock.
  *
  * <p>Thread-safe.
  */
@@ -40,7 +40,6 @@ final class CacheContents {
 
   private final CacheFiles files;
   private final long maxBytes;
-  private final CacheQuarantine quarantine;
   private final InstantSource clock;
   private final CacheCounters counters;
 
@@ -49,7 +48,7 @@ final class CacheContents {
 
   /**
    * How many callers protect each file from eviction. Keyed by digest, not by entry, so that if a
-   * held file is quarantined, its replacement is protected too.
+   * held file is found damaged, its replacement is protected too.
    */
   private final Map<Sha256, Integer> holders = new HashMap<>();
 
@@ -71,17 +70,11 @@ final class CacheContents {
   /** The entries that have changed since the index was last saved. */
   private final Set<CacheEntry> changed = new LinkedHashSet<>();
 
-  CacheContents(
-      CacheFiles files,
-      long maxBytes,
-      CacheQuarantine quarantine,
-      InstantSource clock,
-      CacheCounters counters)
+  CacheContents(CacheFiles files, long maxBytes, InstantSource clock, CacheCounters counters)
       throws IOException {
     this.files = files;
     this.index = files.index();
     this.maxBytes = maxBytes;
-    this.quarantine = quarantine;
     this.clock = clock;
     this.counters = counters;
     load();
@@ -120,8 +113,11 @@ final class CacheContents {
 
   /**
    * Protects a file from eviction and returns it, provided that it is verified and unchanged since.
+   *
+   * @param trusted if present, it must have been verified by its SHA-256 or by this sparse digest
    */
-  Optional<CacheEntry> holdVerified(Sha256 digest, boolean use) throws IOException {
+  Optional<CacheEntry> holdVerified(Sha256 digest, boolean use, Optional<String> trusted)
+      throws IOException {
     Optional<CacheEntry> held = hold(digest, use);
     if (held.isEmpty()) {
       return held;
@@ -139,26 +135,13 @@ final class CacheContents {
       modified = Long.MIN_VALUE;
     }
     synchronized (this) {
-      if (entry.verified && entry.present && entry.modifiedNanos == modified) {
+      entry.verified &= entry.present && entry.modifiedNanos == modified;
+      if (entry.verified && trusted.map(entry::satisfies).orElse(true)) {
         return held;
       }
-      entry.verified = false;
     }
     release(entry);
     return Optional.empty();
-  }
-
-  /**
-   * Like {@link #holdVerified(Sha256, boolean)}, but also requires that the file was verified by
-   * its SHA-256 or by the given sparse digest.
-   */
-  Optional<CacheEntry> holdVerified(Sha256 digest, String sparseDigest) throws IOException {
-    Optional<CacheEntry> held = holdVerified(digest, true);
-    if (held.isPresent() && !held.get().satisfies(sparseDigest)) {
-      release(held.get());
-      return Optional.empty();
-    }
-    return held;
   }
 
   /** Protects a file from eviction until {@link #release}, whether or not it is verified. */
@@ -246,19 +229,20 @@ final class CacheContents {
   }
 
   /**
-   * Quarantines a damaged file.
+   * Deletes a damaged file, even if somebody holds it.
    *
    * @param problem completes the log message
    * @return false if the file is already gone
    */
-  boolean quarantine(CacheEntry entry, String problem) throws IOException {
+  boolean discard(CacheEntry entry, String problem) throws IOException {
+    Path gone;
     synchronized (this) {
       if (!entry.present) {
         return false;
       }
       entry.verified = false; // even if it cannot be moved, nobody gets it again
       try {
-        quarantine.take(entry.digest, clock.millis());
+        gone = files.takeOut(entry.digest);
       } catch (NoSuchFileException e) {
         markLost(entry);
         return false;
@@ -267,12 +251,8 @@ final class CacheContents {
       losses++;
       counters.corrupt.increment();
     }
-    log.error(
-        "The cached file of {} {}; it is quarantined in {}",
-        entry.digest,
-        problem,
-        files.directory().resolve("quarantine"));
-    quarantine.shrink();
+    log.error("The cached file of {} {}; it is deleted", entry.digest, problem);
+    DurableFiles.discard(gone);
     return true;
   }
 
@@ -304,7 +284,7 @@ final class CacheContents {
 
   /** Returns how many bytes must be freed to make space for this many more. */
   synchronized long missing(long bytes) {
-    return entryBytes + reservedBytes + quarantine.bytes() + bytes - maxBytes;
+    return entryBytes + reservedBytes + bytes - maxBytes;
   }
 
   /** Releases reserved space. Call it once. */

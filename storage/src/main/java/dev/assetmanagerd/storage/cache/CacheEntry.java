@@ -34,7 +34,7 @@ final class CacheEntry {
 
   long lastUseMillis;
 
-  /** False once it was evicted or quarantined. */
+  /** False once it was evicted or found damaged. */
   boolean present = true;
 
   CacheEntry(Sha256 digest, long sizeBytes, long usedBytes, long modifiedNanos, boolean verified) {

@@ -17,10 +17,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what to evict from the cache: quarantined files first, then by priority ({@link
- * CachePriority}), then the least recently used. It never evicts a file that a caller is using
- * ("held") or that {@code PinnedBlobs} lists. If a blob would not fit anyway, nothing is evicted
- * for it. Thread-safe.
+ * Decides what to evict from the cache: by priority ({@link CachePriority}), then the least
+ * recently used. It never evicts a file that a caller is using ("held") or that {@code PinnedBlobs}
+ * lists. If a blob would not fit anyway, nothing is evicted for it. Thread-safe.
  */
 final class CacheEvictionPolicy {
   private static final Duration POLL = Duration.ofMillis(100);
@@ -31,13 +30,11 @@ final class CacheEvictionPolicy {
   private static final int EXTRA_SHARE = 100;
 
   private final CacheContents contents;
-  private final CacheQuarantine quarantine;
   private final PinnedBlobs pinned;
   private volatile EvictionAdvisor spares = EvictionAdvisor.NONE;
 
-  CacheEvictionPolicy(CacheContents contents, CacheQuarantine quarantine, PinnedBlobs pinned) {
+  CacheEvictionPolicy(CacheContents contents, PinnedBlobs pinned) {
     this.contents = contents;
-    this.quarantine = quarantine;
     this.pinned = pinned;
   }
 
@@ -72,11 +69,8 @@ final class CacheEvictionPolicy {
     }
     Set<Sha256> stuck = new HashSet<>();
     while (!contents.tryReserve(reservation)) {
-      if (quarantine.clear()) {
-        continue;
-      }
       List<Occupant> all = contents.occupants();
-      long missing = bytes(all) + quarantine.bytes() + reservation.bytes - contents.maxBytes();
+      long missing = bytes(all) + reservation.bytes - contents.maxBytes();
       Choice choice =
           choose(
               all,
@@ -205,11 +199,11 @@ final class CacheEvictionPolicy {
   }
 
   /**
-   * Frees space on a full disk by deleting quarantined files, blobs that no asset uses, and ready
-   * copies. Returns whether it deleted anything.
+   * Frees space on a full disk by deleting blobs that no asset uses, and ready copies. Returns
+   * whether it deleted anything.
    */
   boolean deleteSpares(Path directory) {
-    boolean any = quarantine.clear();
+    boolean any = false;
     for (Sha256 digest : spares.unused(contents.digests())) {
       any |=
           contents.peek(digest).map(entry -> contents.evict(entry, new HashSet<>())).orElse(0L) > 0;
@@ -226,9 +220,8 @@ final class CacheEvictionPolicy {
 
   /** Evicts files if the cache exceeds its limit, because the limit was lowered. */
   void trim() {
-    var unused = quarantine.recount();
-    if (contents.missing(0) > 0 && !quarantine.clear()) {
-      var unusedToo = evict(contents.missing(0), CachePriority.AWAITED);
+    if (contents.missing(0) > 0) {
+      var unused = evict(contents.missing(0), CachePriority.AWAITED);
     }
   }
 
@@ -238,9 +231,5 @@ final class CacheEvictionPolicy {
     List<Occupant> victims = choose(files, bytes, newcomer, stuck).victims();
     victims.forEach(victim -> contents.displace(victim, stuck));
     return victims.size() > stuck.size();
-  }
-
-  void clearQuarantine() {
-    var unused = quarantine.clear();
   }
 }

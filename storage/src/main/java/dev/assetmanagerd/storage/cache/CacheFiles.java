@@ -24,7 +24,6 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -41,7 +40,6 @@ import org.slf4j.LoggerFactory;
  *   ended/              the results of saves that an agent recovered from pending/
  *   partial/            files that are being fetched or deleted; the next start deletes them
  *   pending/            an agent's saves that are not uploaded yet, see {@link CacheReservations}
- *   quarantine/         damaged files, kept for inspection
  *   index               see {@link CacheIndex}
  *   lock                held by the one process that uses the directory
  * </pre>
@@ -53,7 +51,6 @@ final class CacheFiles implements AutoCloseable {
 
   private final Path root;
   private final Path partial;
-  private final Path quarantine;
   private volatile LockFile lockFile;
   private boolean closed;
   private volatile boolean canClone;
@@ -62,7 +59,6 @@ final class CacheFiles implements AutoCloseable {
   private CacheFiles(Path root, LockFile lockFile) {
     this.root = root;
     this.partial = root.resolve("partial");
-    this.quarantine = root.resolve("quarantine");
     this.lockFile = lockFile;
   }
 
@@ -85,7 +81,6 @@ final class CacheFiles implements AutoCloseable {
       CacheFiles files = new CacheFiles(root, locked(root));
       try {
         Files.createDirectories(files.partial);
-        Files.createDirectories(files.quarantine);
         files.clearPartial();
         files.probe();
         return files;
@@ -119,10 +114,8 @@ final class CacheFiles implements AutoCloseable {
       Files.createDirectories(root);
       lockFile = locked(root);
     }
-    for (Path directory : List.of(partial, quarantine)) {
-      if (Files.notExists(directory)) {
-        Files.createDirectories(directory);
-      }
+    if (Files.notExists(partial)) {
+      Files.createDirectories(partial);
     }
   }
 
@@ -153,7 +146,12 @@ final class CacheFiles implements AutoCloseable {
   private void clearPartial() throws IOException {
     Files.deleteIfExists(DurableFiles.temporaryOf(root.resolve("index")));
     for (Path file : DurableFiles.list(partial, "*")) {
-      Files.deleteIfExists(file); // after a reload, the previous process may still be cleaning up
+      DurableFiles.discard(file);
+    }
+    // Versions before 0.4.0 kept damaged files here, where no erasure looks.
+    Path old = root.resolve("quarantine");
+    if (Files.isDirectory(old)) {
+      DurableFiles.list(old, "*").forEach(DurableFiles::discard);
     }
   }
 
@@ -274,31 +272,6 @@ final class CacheFiles implements AutoCloseable {
     Path gone = partial.resolve(names.incrementAndGet() + ".out");
     Files.move(path(digest), gone, StandardCopyOption.ATOMIC_MOVE);
     return gone;
-  }
-
-  void quarantine(Sha256 digest, long nowMillis) throws IOException {
-    restore();
-    Path target = quarantine.resolve(digest + "." + nowMillis + "." + names.incrementAndGet());
-    Files.move(path(digest), target, StandardCopyOption.ATOMIC_MOVE);
-  }
-
-  /**
-   * Returns all files in the quarantine, the oldest first, including those that people have put
-   * there.
-   */
-  List<Path> quarantined() throws IOException {
-    try {
-      List<Path> files = DurableFiles.list(quarantine, "*");
-      files.sort(Comparator.comparing(CacheFiles::quarantineTime).thenComparing(Path::toString));
-      return files;
-    } catch (NoSuchFileException e) {
-      return List.of();
-    }
-  }
-
-  private static String quarantineTime(Path file) {
-    String name = String.valueOf(file.getFileName());
-    return name.substring(Math.min(name.length(), name.indexOf('.') + 1));
   }
 
   long modifiedNanos(Sha256 digest, long sizeBytes) throws IOException {

@@ -93,8 +93,8 @@ public final class CacheReservations implements AutoCloseable {
   }
 
   /**
-   * Tries to make {@code bytes} available on the disk. First deletes quarantined files, unused
-   * blobs and ready copies, and then evicts other blobs.
+   * Tries to make {@code bytes} available on the disk. First deletes unused blobs and ready copies,
+   * and then evicts other blobs.
    */
   public void freeDisk(long bytes) {
     if (missingOnDisk(bytes) > 0) {

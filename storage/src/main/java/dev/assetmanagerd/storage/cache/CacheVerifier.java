@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * Verifies cached files, and quarantines damaged or unreadable ones so that they are fetched again.
+ * Verifies cached files, and deletes damaged or unreadable ones so that they are fetched again.
  * Thread-safe.
  */
 record CacheVerifier(CacheFiles files, CacheContents contents) {
@@ -29,17 +29,9 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
   private static final long QUICK_CHECK_BYTES_PER_SECOND = 16 << 20;
 
   /**
-   * Verifies a file.
-   *
-   * @param pace gets the number of bytes after each read, and may wait
-   * @throws IOException if the file cannot be checked for lack of resources, or cannot be
-   *     quarantined
+   * Verifies a file against {@code sparseDigest}, or against its SHA-256 if that is empty. Throws
+   * if resources are short, or a damaged file cannot be deleted.
    */
-  Recheck verify(CacheEntry entry, LongConsumer pace) throws IOException {
-    return verify(entry, entry.sparseDigest, pace);
-  }
-
-  /** Verifies a file against {@code sparseDigest}, or against its SHA-256 if none is given. */
   Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
     int damagedBefore;
     Recheck result;
@@ -87,44 +79,41 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
     if (version != null) {
       contents.reportDamage(version); // also if it was evicted meanwhile, because reflinks remain
     }
-    return contents.quarantine(entry, problem) ? Recheck.WRONG : Recheck.GONE;
+    return contents.discard(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
 
-  /** Holds a file, and first verifies it if that is due. Concurrent callers share one read. */
-  Optional<CacheEntry> holdVerified(Sha256 digest) throws IOException {
-    Optional<CacheEntry> held = contents.holdVerified(digest, true);
+  /**
+   * Holds a file, and first verifies it if that is due. Concurrent callers share one read.
+   *
+   * @param trusted the sparse digest that the caller requires; absent if any will do
+   */
+  Optional<CacheEntry> holdVerified(Sha256 digest, Optional<String> trusted) throws IOException {
+    Optional<CacheEntry> held = contents.holdVerified(digest, true, trusted);
     CacheEntry entry = contents.peek(digest).filter(CacheEntry::isVerifiable).orElse(null);
     if (held.isPresent() || entry == null) {
       return held;
     }
     synchronized (entry) {
-      held = contents.holdVerified(digest, true);
-      return held.isEmpty() && verify(entry, bytes -> {}) == Recheck.RIGHT
-          ? contents.holdVerified(digest, true)
+      held = contents.holdVerified(digest, true, trusted);
+      return held.isEmpty()
+              && verify(entry, trusted.orElse(entry.sparseDigest), bytes -> {}) == Recheck.RIGHT
+          ? contents.holdVerified(digest, true, trusted)
           : held;
     }
   }
 
-  /** Runs a quick check, unless the file had one recently. See {@link BlobCache#quickCheck}. */
-  boolean quickCheck(CacheEntry entry) throws IOException {
+  /** See {@link BlobCache#quickCheck}. */
+  void quickCheck(CacheEntry entry) throws IOException {
     synchronized (entry) {
-      if (System.nanoTime() - entry.nextQuickCheckNanos < 0) {
-        return true;
-      }
-      boolean right = isRight(entry);
-      if (right) {
+      if (System.nanoTime() - entry.nextQuickCheckNanos >= 0 && isRight(entry)) {
         entry.nextQuickCheckNanos =
             System.nanoTime()
                 + TimeUnit.SECONDS.toNanos(entry.usedBytes / QUICK_CHECK_BYTES_PER_SECOND);
       }
-      return right;
     }
   }
 
-  /**
-   * Whether a file is intact. A matching CRC is enough. If the CRC is unknown or differs, the file
-   * is verified against its digest, and quarantined if it is damaged.
-   */
+  /** A matching CRC is enough. If that is unknown or differs, the digest decides. */
   boolean isRight(CacheEntry entry) throws IOException {
     if (entry.crc.isPresent() && crcOf(entry).equals(entry.crc)) {
       return true;

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.storage.cache;
 
+import java.io.IOException;
 import java.nio.file.Path;
 
 /** A local copy of a blob, protected from eviction until closed. Closing twice does nothing. */
@@ -10,6 +11,11 @@ public interface LocalBlob extends AutoCloseable {
   /** Whether the file was created only for this caller, who may therefore move it elsewhere. */
   default boolean isMovable() {
     return false;
+  }
+
+  /** False if this is a cached file that has changed or gone. The cache deletes a damaged one. */
+  default boolean isIntact() throws IOException {
+    return true;
   }
 
   @Override

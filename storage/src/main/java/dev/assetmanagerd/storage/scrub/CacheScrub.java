@@ -18,47 +18,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies all files of a cache. A damaged file is quarantined. If something needs it, it is
- * fetched again at once, otherwise with the next request. Not thread-safe.
+ * Verifies all files of a cache. A damaged file is deleted. If something needs it, it is fetched
+ * again at once, otherwise with the next request. Not thread-safe.
+ *
+ * @param interval from the start of a round to the next
  */
-public final class CacheScrub {
+public record CacheScrub(
+    BlobCache cache,
+    Refetch refetch,
+    ScrubRateLimiter rate,
+    ScrubCounters counters,
+    InstantSource clock,
+    Duration interval) {
   private static final Logger log = LoggerFactory.getLogger(CacheScrub.class);
   private static final Duration LONGEST_FIRST_DELAY = Duration.ofMinutes(10);
 
-  /** Fetches blobs into the cache again. */
   public interface Refetch {
-    /**
-     * Fetches a blob again.
-     *
-     * @return false if nothing needs it
-     */
+    /** Fetches a blob into the cache again. Returns false if nothing needs it. */
     boolean fetch(Sha256 digest) throws IOException;
-  }
-
-  private final BlobCache cache;
-  private final Refetch refetch;
-  private final ScrubRateLimiter rate;
-  private final ScrubCounters counters;
-  private final InstantSource clock;
-  private final Duration interval;
-
-  /**
-   * @param clock wall time
-   * @param interval from the start of a round to the next
-   */
-  public CacheScrub(
-      BlobCache cache,
-      Refetch refetch,
-      ScrubRateLimiter rate,
-      ScrubCounters counters,
-      InstantSource clock,
-      Duration interval) {
-    this.cache = cache;
-    this.refetch = refetch;
-    this.rate = rate;
-    this.counters = counters;
-    this.clock = clock;
-    this.interval = interval;
   }
 
   /**

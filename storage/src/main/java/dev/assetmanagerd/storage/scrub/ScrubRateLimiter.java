@@ -1,8 +1,10 @@
 package dev.assetmanagerd.storage.scrub;
 
+import dev.assetmanagerd.base.Await;
+import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
@@ -15,44 +17,27 @@ import java.util.function.LongSupplier;
 public final class ScrubRateLimiter implements LongConsumer, AutoCloseable {
   private static final double NANOS_PER_SECOND = 1e9;
 
-  /** Waits for a time, or until the limiter is closed. */
-  interface Waiter {
-    /** Waits up to {@code nanos}. Returns true as soon as the limiter is closed. */
-    boolean awaitClosed(long nanos) throws InterruptedException;
-  }
-
   private final long bytesPerSecond;
   private final LongSupplier nanoClock;
-  private final Waiter waiter;
-  private final CountDownLatch closed;
+  private final BiConsumer<CountDownLatch, Duration> pause;
+  private final CountDownLatch closed = new CountDownLatch(1);
 
   /** The earliest time at which the next read may start. */
   private long freeAtNanos;
 
   ScrubRateLimiter(
-      long bytesPerSecond, LongSupplier nanoClock, CountDownLatch closed, Waiter waiter) {
+      long bytesPerSecond, LongSupplier nanoClock, BiConsumer<CountDownLatch, Duration> pause) {
     if (bytesPerSecond < 1) {
       throw new IllegalArgumentException(bytesPerSecond + " bytes per second");
     }
     this.bytesPerSecond = bytesPerSecond;
     this.nanoClock = nanoClock;
-    this.waiter = waiter;
-    this.closed = closed;
+    this.pause = pause;
     this.freeAtNanos = nanoClock.getAsLong();
   }
 
-  /**
-   * Creates a limiter that uses the system's clock.
-   *
-   * @param bytesPerSecond 1 or more
-   */
   public static ScrubRateLimiter of(long bytesPerSecond) {
-    CountDownLatch closed = new CountDownLatch(1);
-    return new ScrubRateLimiter(
-        bytesPerSecond,
-        System::nanoTime,
-        closed,
-        nanos -> closed.await(nanos, TimeUnit.NANOSECONDS));
+    return new ScrubRateLimiter(bytesPerSecond, System::nanoTime, Await::opens);
   }
 
   /**
@@ -62,19 +47,10 @@ public final class ScrubRateLimiter implements LongConsumer, AutoCloseable {
    */
   @Override
   public void accept(long bytes) {
-    long until = take(bytes);
-    boolean stopped = closed.getCount() == 0;
-    try {
-      for (long left = until - nanoClock.getAsLong();
-          left > 0 && !stopped;
-          left = until - nanoClock.getAsLong()) {
-        stopped = waiter.awaitClosed(left);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      stopped = true;
+    if (closed.getCount() > 0) {
+      pause.accept(closed, Duration.ofNanos(take(bytes) - nanoClock.getAsLong()));
     }
-    if (stopped) {
+    if (closed.getCount() == 0 || Thread.currentThread().isInterrupted()) {
       throw new CancellationException("scrubbing has stopped");
     }
   }

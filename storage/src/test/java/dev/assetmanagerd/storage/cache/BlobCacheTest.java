@@ -318,7 +318,6 @@ class BlobCacheTest {
         assertThat(blob.path()).hasBinaryContent(changed);
       }
       assertThat(source.given).hasValue(RANGE);
-      assertThat(fixture.quarantined()).hasSize(1);
       assertThat(fixture.cache.counters().corrupt.sum()).isEqualTo(1);
       assertThat(fixture.cache.counters().hits.sum()).isEqualTo(1);
 
@@ -373,7 +372,7 @@ class BlobCacheTest {
         assertThat(blob.path()).hasBinaryContent(content);
       }
       assertThat(source.given).hasValue(content.length);
-      assertThat(fixture.quarantined()).hasSize(1);
+      assertThat(fixture.cache.counters().corrupt.sum()).isEqualTo(1);
 
       // Its time has not changed, so only reading the file shows the damage.
       FileTime time = Files.getLastModifiedTime(fixture.file(content));
@@ -387,21 +386,6 @@ class BlobCacheTest {
       fixture.fill(content);
       assertThat(fixture.file(content)).hasBinaryContent(content);
       assertThat(fixture.cache.bytesHeld()).isEqualTo(content.length);
-    }
-  }
-
-  @Test
-  void quarantineIsLimitedAndMakesSpace() throws Exception {
-    try (CacheFixture fixture = new CacheFixture(temp, 10 * RANGE)) {
-      for (int i = 0; i < 10; i++) {
-        byte[] content = content(100 + i, RANGE);
-        fixture.fill(content);
-        overwrite(fixture.file(content));
-        assertThat(fixture.cache.verify(digest(content))).isFalse();
-      }
-      assertThat(fixture.quarantined()).hasSizeLessThanOrEqualTo(8);
-      fixture.fill(content(29, 10 * RANGE));
-      assertThat(fixture.quarantined()).isEmpty();
     }
   }
 

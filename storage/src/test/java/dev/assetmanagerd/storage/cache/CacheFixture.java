@@ -136,10 +136,6 @@ final class CacheFixture implements AutoCloseable {
     return files("partial");
   }
 
-  List<Path> quarantined() throws IOException {
-    return files("quarantine");
-  }
-
   private List<Path> files(String name) throws IOException {
     try (Stream<Path> files = Files.list(directory.resolve(name))) {
       return new ArrayList<>(files.toList());

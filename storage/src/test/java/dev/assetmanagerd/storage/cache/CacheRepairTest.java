@@ -4,16 +4,13 @@ import static dev.assetmanagerd.storage.cache.CacheFixture.content;
 import static dev.assetmanagerd.storage.cache.CacheFixture.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,46 +21,38 @@ class CacheRepairTest {
   @TempDir private Path temp;
 
   @Test
-  void undeletableQuarantinedFilesOnlyUseTheirOwnSpace() throws Exception {
-    Path kept = Files.createDirectories(temp.resolve("quarantine/kept-by-joe"));
-    Files.write(kept.resolve("bad-file"), new byte[10]);
-    try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
-      byte[] held = content(1, 3 * MIB);
-      byte[] next = content(2, 3 * MIB);
-      try (LocalBlob holding = fixture.hold(held, TestSource.good(held))) {
-        assertTimeoutPreemptively(
-            Duration.ofSeconds(20),
-            () ->
-                assertThatExceptionOfType(CacheFullException.class)
-                    .isThrownBy(() -> fixture.fill(next))
-                    .satisfies(e -> assertThat(e.reason()).isEqualTo(Reason.ALL_IN_USE)));
-        assertThat(holding.path()).hasBinaryContent(held);
-      }
-      assertThat(fixture.cache.bytesHeld()).isEqualTo(3 * MIB);
-      fixture.fill(next);
-      assertThat(fixture.cache.bytesHeld()).isEqualTo(3 * MIB);
-      assertThat(kept.resolve("bad-file")).exists();
-    }
+  void damagedFilesThatAnOlderVersionKeptAreDeleted() throws Exception {
+    Path old = Files.createDirectories(temp.resolve("quarantine/of-an-operator"));
+    Path foreign = Files.createFile(old.resolve("notes"));
+    Path damaged = Files.createFile(old.resolveSibling(digest(content(1, MIB)) + ".1.1"));
+
+    new CacheFixture(temp, 4 * MIB).close();
+
+    assertThat(damaged).doesNotExist();
+    assertThat(foreign).exists();
   }
 
   @Test
-  void removingAQuarantinedFileFreesItsSpace() throws Exception {
-    try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
-      byte[] content = content(3, 3 * MIB);
-      fixture.fill(content);
+  void heldFileIsNotIntactOnceItWasWrittenToOrReplaced() throws Exception {
+    byte[] content = content(3, MIB);
+    try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB);
+        LocalBlob first = fixture.hold(content, TestSource.good(content))) {
+      assertThat(first.isIntact()).isTrue();
       rot(fixture.file(content), content);
-      assertThat(fixture.cache.verify(digest(content))).isFalse();
-      assertThat(fixture.quarantined()).hasSize(1);
+      assertThat(first.isIntact()).isFalse();
+      assertThat(fixture.file(content)).doesNotExist();
 
-      Files.delete(fixture.quarantined().get(0));
-      fixture.fill(content);
-
-      assertThat(fixture.file(content)).hasBinaryContent(content);
+      try (LocalBlob second = fixture.hold(content, TestSource.good(content))) {
+        assertThat(first.isIntact()).isFalse();
+        assertThat(second.isIntact()).isTrue();
+        Files.setLastModifiedTime(second.path(), FileTime.fromMillis(1));
+        assertThat(second.isIntact()).isFalse();
+      }
     }
   }
 
   @Test
-  void unreadableFileIsSetAsideAndFetchedAgain() throws Exception {
+  void unreadableFileIsDeletedAndFetchedAgain() throws Exception {
     byte[] content = content(4, MIB);
     try (CacheFixture fixture = new CacheFixture(temp.resolve("cache"), 4 * MIB)) {
       fixture.fill(content);
@@ -71,7 +60,7 @@ class CacheRepairTest {
       fixture.fill(content);
       assertThat(Files.isRegularFile(fixture.file(content), LinkOption.NOFOLLOW_LINKS)).isTrue();
       assertThat(fixture.file(content)).hasBinaryContent(content);
-      assertThat(fixture.quarantined()).hasSize(1);
+      assertThat(fixture.cache.counters().corrupt.sum()).isEqualTo(1);
 
       linkInstead(fixture.file(content), "second");
       assertThat(fixture.cache.verify(digest(content))).isFalse();
@@ -106,7 +95,7 @@ class CacheRepairTest {
       try (LocalBlob held = fixture.hold(content, TestSource.good(content))) {
         rot(fixture.file(content), content);
         fixture.fill(content);
-        assertThat(fixture.quarantined()).hasSize(1);
+        assertThat(fixture.cache.counters().corrupt.sum()).isEqualTo(1);
 
         fixture.fill(other);
         assertThatExceptionOfType(CacheFullException.class)
@@ -119,7 +108,7 @@ class CacheRepairTest {
   }
 
   @Test
-  void damagedFileThatCannotBeSetAsideIsNotUsed() throws Exception {
+  void damagedFileThatCannotBeRemovedIsNotUsed() throws Exception {
     byte[] content = content(11, MIB);
     try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
       fixture.fill(content);
@@ -127,8 +116,8 @@ class CacheRepairTest {
       rot(fixture.file(content), content);
       Files.setLastModifiedTime(fixture.file(content), time); // as a disk does
       fixture.hold(content).close();
-      Files.deleteIfExists(temp.resolve("quarantine"));
-      Files.createFile(temp.resolve("quarantine"));
+      Files.delete(temp.resolve("partial"));
+      Files.createFile(temp.resolve("partial"));
 
       assertThatExceptionOfType(IOException.class)
           .isThrownBy(() -> fixture.cache.verify(digest(content)));

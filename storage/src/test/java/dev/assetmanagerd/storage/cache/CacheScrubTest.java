@@ -60,7 +60,6 @@ class CacheScrubTest {
     assertThat(counters.bytes.sum()).isEqualTo(2L * SIZE);
     assertThat(counters.corrupt.sum()).isZero();
     assertThat(counters.rounds.sum()).isEqualTo(1);
-    assertThat(fixture.quarantined()).isEmpty();
     assertThat(asked).isEmpty();
   }
 
@@ -78,7 +77,6 @@ class CacheScrubTest {
     assertThat(asked).containsExactly(CacheFixture.digest(first));
     assertThat(counters.corrupt.sum()).isEqualTo(1);
     assertThat(counters.repaired.sum()).isEqualTo(1);
-    assertThat(fixture.quarantined()).hasSize(1);
     assertThat(fixture.file(first)).hasBinaryContent(first);
     assertThat(fixture.file(second)).hasBinaryContent(second);
   }

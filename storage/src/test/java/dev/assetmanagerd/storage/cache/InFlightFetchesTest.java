@@ -178,8 +178,7 @@ class InFlightFetchesTest {
 
   private CacheContents contentsOfNothing() throws Exception {
     CacheFiles files = CacheFiles.open(temp.resolve("nothing"));
-    return new CacheContents(
-        files, 1, new CacheQuarantine(files), Clock.systemUTC(), new CacheCounters());
+    return new CacheContents(files, 1, Clock.systemUTC(), new CacheCounters());
   }
 
   /** Fails for one whole fetch and works afterwards. */

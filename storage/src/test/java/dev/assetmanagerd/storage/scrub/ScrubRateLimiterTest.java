@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -14,17 +13,14 @@ class ScrubRateLimiterTest {
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
   private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - SECOND);
-  private final CountDownLatch closed = new CountDownLatch(1);
   private long waited;
   private final ScrubRateLimiter rate =
       new ScrubRateLimiter(
           1000,
           nanos::get,
-          closed,
-          wait -> {
-            waited += wait;
-            nanos.addAndGet(wait);
-            return closed.getCount() == 0;
+          (closed, wait) -> {
+            waited += wait.toNanos();
+            nanos.addAndGet(wait.toNanos());
           });
 
   @Test

@@ -209,7 +209,7 @@ public final class LostBlobUploader {
     } catch (StatusException e) {
       StatusRuntimeException error = e.getStatus().asRuntimeException(e.getTrailers());
       if (ErrorReason.of(error) == ErrorReason.CHECKSUM_MISMATCH) {
-        var unused = cache.verify(new Sha256(asset.getChecksum())); // quarantines a damaged copy
+        var unused = cache.verify(new Sha256(asset.getChecksum())); // deletes a damaged copy
       }
       if (!Set.of(Status.Code.ALREADY_EXISTS, Status.Code.ABORTED)
           .contains(e.getStatus().getCode())) {

@@ -288,7 +288,7 @@ public final class AgentServer implements DaemonCommand.Running {
     return agent;
   }
 
-  /** A damaged file is set aside, and fetched again when a VM or a channel wants it. */
+  /** A damaged file is deleted, and fetched again when a VM or a channel wants it. */
   private void scrub(BlobCache cache) {
     if (config.get(StorageOptions.SCRUB_RATE) > 0) {
       ScrubRateLimiter rate = ScrubRateLimiter.of(config.get(StorageOptions.SCRUB_RATE));

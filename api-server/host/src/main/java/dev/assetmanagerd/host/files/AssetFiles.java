@@ -270,7 +270,7 @@ public final class AssetFiles {
 
   /**
    * Reads an asset's file again, because a copy of it was wrong. If it is damaged, the cache
-   * quarantines it; a file of a local store is refused until it changes.
+   * deletes it; a file of a local store is refused until it changes.
    *
    * @return whether it is right
    */

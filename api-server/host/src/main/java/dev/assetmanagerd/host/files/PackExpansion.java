@@ -214,7 +214,7 @@ final class PackExpansion implements AutoCloseable {
     if (LayeredFile.of(clone).crc(threads) == patched.crc().orElseThrow()) {
       return Optional.of(patched);
     }
-    // This quarantines a damaged source, which another resume would reflink without reading it.
+    // This deletes a damaged source, which another resume would reflink without reading it.
     var unused = tables.cache().verify(new Sha256(SetFiles.plainName(source)));
     return Optional.empty();
   }
@@ -226,13 +226,12 @@ final class PackExpansion implements AutoCloseable {
   /** Patches a clone of another version. Empty if the cache lacks it, or the result is wrong. */
   private Optional<Expanded> withClone(SetFile earlier, Patch patch) throws IOException {
     Optional<Expanded> patched = Optional.empty();
-    try (BlobsInUse held = new BlobsInUse(tables.cache())) {
-      Sha256 name = new Sha256(SetFiles.plainName(earlier));
+    try (BlobsInUse held = new BlobsInUse()) {
       LocalBlob plain = stored.cached(earlier).orElse(null);
       if (plain == null) {
         return Optional.empty();
       }
-      held.add(name, plain);
+      held.add(plain);
       Path clone = reservations.newClone(plain.path()).orElse(null);
       if (clone == null) {
         return Optional.empty();

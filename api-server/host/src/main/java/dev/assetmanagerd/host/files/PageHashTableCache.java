@@ -109,7 +109,7 @@ public record PageHashTableCache(BlobCache cache, PackResources packs) {
                 .table()
                 .orElseThrow();
         boolean fits = describes(PageHashTable.open(path), file);
-        // A tree digest proves the bytes. Otherwise the check also quarantines what is damaged.
+        // A tree digest proves the bytes. Otherwise the check also deletes what is damaged.
         if ((fits && Manifests.isLayered(file)) || (sources.areIntact() && fits)) {
           add(file, path, table.crc());
         }

@@ -92,8 +92,7 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
   }
 
   /**
-   * Quarantines a damaged copy. The VM's next save would take over a bad bit, and replace the good
-   * one.
+   * Deletes a damaged copy. The VM's next save would take over a bad bit, and replace the good one.
    */
   public void checkBeforeResume(SetFile file) throws IOException {
     BlobCache cache = files.cache().orElse(null);
@@ -151,8 +150,14 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
       Optional<LocalBlob> cached = cached(file);
       try {
         return cached.isPresent() ? cached.get() : expand(file, members, timeout, movable);
-      } catch (BadPackException e) {
-        return expand(file, members, timeout, movable); // fetches what the first has quarantined
+      } catch (IOException e) {
+        if (!(e instanceof BadPackException) && DiskFailure.of(e) != DiskFailure.IO_ERROR) {
+          throw e;
+        }
+        for (String checksum : Manifests.checksums(file)) {
+          var unused = files.cache().orElseThrow().verify(new Sha256(checksum));
+        }
+        return expand(file, members, timeout, movable); // fetches the damaged members again
       }
     } catch (BadPackException e) {
       throw ErrorReason.ASSET_UNUSABLE.addTo(
@@ -210,14 +215,6 @@ public record SetFiles(AssetFiles files, Optional<Path> target, Optional<SetFile
       }
     } catch (CacheFullException e) {
       throw AssetErrors.explained(member, e, true);
-    } catch (IOException e) {
-      boolean damaged = false;
-      if (e instanceof BadPackException || DiskFailure.of(e) == DiskFailure.IO_ERROR) {
-        for (String checksum : Manifests.checksums(file)) {
-          damaged |= !cache.verify(new Sha256(checksum));
-        }
-      }
-      throw damaged ? new BadPackException(String.valueOf(e.getMessage())) : e;
     }
   }
 

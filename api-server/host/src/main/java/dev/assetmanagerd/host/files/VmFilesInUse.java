@@ -50,6 +50,11 @@ public final class VmFilesInUse {
       }
 
       @Override
+      public boolean isIntact() throws IOException {
+        return file.isIntact();
+      }
+
+      @Override
       public void close() {
         if (!closed.getAndSet(true)) {
           try {

@@ -17,7 +17,6 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.settings.PrepareSettings;
-import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.DiskFailure;
@@ -31,7 +30,6 @@ import dev.assetmanagerd.storage.place.PlacementSource;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -133,13 +131,21 @@ final class AssetPlacer {
     Context context = call.finishes() ? Context.current().fork() : Context.current();
     Context callers = context.attach();
     try {
-      return fetchAndPlace(call, layout, leased, awaited);
+      do {
+        Optional<PrepareAssetsResponse> placed = tryPlace(call, layout, leased, awaited);
+        if (placed.isPresent()) {
+          return placed.get();
+        }
+      } while (!call.fetchDeadline().isExpired());
+      throw ApiErrors.deadlineExceeded(
+          "this host has found damage on its drive, and must verify the files again");
     } finally {
       context.detach(callers);
     }
   }
 
-  private PrepareAssetsResponse fetchAndPlace(
+  /** Empty if damage was found meanwhile, which a file that is already held may share. */
+  private Optional<PrepareAssetsResponse> tryPlace(
       Call call, VmDirectoryLayout layout, boolean leased, BooleanSupplier awaited)
       throws IOException {
     for (Found found : layout.found) {
@@ -151,7 +157,20 @@ final class AssetPlacer {
     GuestSetup guest;
     call.scope()
         .doing("the bytes of the assets are being fetched to this host", files.timeLeft(assets));
-    try (FetchedFiles fetched = holdAll(call, layout, leased)) {
+    int damagedBefore = damagedFiles();
+    try (FetchedFiles fetched =
+        FetchedFiles.hold(
+            (asset, timeout) -> hold(call, layout, asset, timeout),
+            cluster,
+            assets,
+            call.fetchDeadline(),
+            call.finishes() ? options.fetchTimeout() : Duration.ZERO,
+            leased ? fetchers : Runnable::run,
+            cacheSpaceLock)) {
+      failPoints.hit(FailPoint.PREPARE_AFTER_FETCH);
+      if (damagedFiles() != damagedBefore) {
+        return Optional.empty();
+      }
       for (int i = 0; i < assets.size(); i++) {
         items.add(layout.entries.get(i).item(fetched.path(i), fetched.isMovable(i)));
       }
@@ -190,73 +209,26 @@ final class AssetPlacer {
         throw e;
       } catch (PlacementException e) {
         grants.ifPresent(all -> all.ended(false));
-        if (!blamesSource(e) || areIntact(layout, fetched)) {
+        if (!blamesSource(e) || fetched.areIntact()) {
           throw VmDirectory.refused(e);
         }
         if (!leased) { // the caller then takes leases, and tries again
           throw ApiErrors.dataLoss("a file has just left the cache");
         }
-        return place(call, layout, leased, awaited);
+        return Optional.empty();
       }
     }
     call.scope().done();
     failPoints.hit(FailPoint.PREPARE_AFTER_PLACE);
     UnaryResponses.checkAwaited();
-    return Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build();
+    return Optional.of(
+        Warnings.add(layout.response(call.directory().path(), items), guest.warnings).build());
   }
 
   private static boolean blamesSource(PlacementException e) {
     return e.reason() == PlacementException.Reason.SOURCE_MISSING
         || e.reason() == PlacementException.Reason.SOURCE_CHANGED
         || DiskFailure.of(e) == DiskFailure.IO_ERROR;
-  }
-
-  /** Reads the cached files. False if one has left the cache, or is now quarantined. */
-  private boolean areIntact(VmDirectoryLayout layout, FetchedFiles fetched) throws IOException {
-    BlobCache cache = files.cache().orElse(null);
-    for (int i = 0; cache != null && i < layout.entries.size(); i++) {
-      VmDirectoryLayout.Entry entry = layout.entries.get(i);
-      boolean packed = entry.file().hasPack();
-      if ((packed || files.isCached(entry.asset())) && !fetched.isMovable(i)) {
-        String name = packed ? SetFiles.plainName(entry.file()) : entry.asset().getChecksum();
-        if ((Sha256.isDigest(name) && !cache.verify(new Sha256(name)))
-            || Files.notExists(fetched.path(i))) {
-          return false;
-        }
-      }
-    }
-    return true;
-  }
-
-  /** Starts over if damage is found meanwhile, because a file that is already held may share it. */
-  private FetchedFiles holdAll(Call call, VmDirectoryLayout layout, boolean leased)
-      throws IOException {
-    do {
-      int damagedBefore = damagedFiles();
-      FetchedFiles fetched =
-          FetchedFiles.hold(
-              (asset, timeout) -> hold(call, layout, asset, timeout),
-              cluster,
-              layout.assets(),
-              call.fetchDeadline(),
-              call.finishes() ? options.fetchTimeout() : Duration.ZERO,
-              leased ? fetchers : Runnable::run,
-              cacheSpaceLock);
-      boolean verified = false;
-      try {
-        failPoints.hit(FailPoint.PREPARE_AFTER_FETCH);
-        verified = damagedFiles() == damagedBefore;
-        if (verified) {
-          return fetched;
-        }
-      } finally {
-        if (!verified) {
-          fetched.close();
-        }
-      }
-    } while (!call.fetchDeadline().isExpired());
-    throw ApiErrors.deadlineExceeded(
-        "this host has found damage on its drive, and must verify the files again");
   }
 
   private int damagedFiles() {

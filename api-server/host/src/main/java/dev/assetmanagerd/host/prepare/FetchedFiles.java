@@ -1,10 +1,12 @@
 package dev.assetmanagerd.host.prepare;
 
 import com.google.common.base.Throwables;
+import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
+import dev.assetmanagerd.host.files.BlobsInUse;
 import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.PlacementSource;
@@ -155,6 +157,10 @@ final class FetchedFiles implements AutoCloseable {
   /** Returns the file of the asset at this index. */
   Path path(int number) {
     return files.get(number).join().path();
+  }
+
+  boolean areIntact() throws IOException {
+    return BlobsInUse.areIntact(Lists.transform(files, CompletableFuture::join));
   }
 
   boolean isMovable(int number) {

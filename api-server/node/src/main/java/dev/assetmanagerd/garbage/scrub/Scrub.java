@@ -107,7 +107,7 @@ public final class Scrub {
     store.run(term);
   }
 
-  /** Fetches a file again that the cache has set aside, if an asset needs it. */
+  /** Fetches a file again that the cache has found damaged, if an asset needs it. */
   boolean fetchAgain(Sha256 digest) throws IOException {
     List<Asset> assets =
         registry.readLocal(view -> view.blobs().storedAt(settings.backend(), digest.location(), 1));

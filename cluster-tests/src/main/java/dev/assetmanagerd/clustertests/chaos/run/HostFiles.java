@@ -27,9 +27,6 @@ final class HostFiles {
   private static final Pattern READY = Pattern.compile("([0-9a-f]{64})\\.[0-9a-f-]+");
   private static final Pattern CACHED = Pattern.compile("[0-9a-f]{2}/([0-9a-f]{64})");
 
-  /** A cache keeps damaged files for people, until it needs the space. */
-  private static final Pattern KEPT_BY_CACHE = Pattern.compile("index|quarantine/.*");
-
   private final Path run;
   private final Path jails;
   private final Set<String> checksums;
@@ -98,7 +95,7 @@ final class HostFiles {
         if (!owned.contains(name.group(1))) {
           found.add("keeps a %s that no asset needs: %s".formatted(what, directory.resolve(file)));
         }
-      } else if (!file.equals("lock") && !KEPT_BY_CACHE.matcher(file).matches()) {
+      } else if (!file.equals("lock") && !file.equals("index")) {
         found.add("keeps an unfinished %s: %s".formatted(what, directory.resolve(file)));
       }
     }

@@ -33,10 +33,10 @@ final class HostFilesTest {
   }
 
   @Test
-  void cacheMayKeepOnlyFilesOfAssetsAndItsQuarantine() throws IOException {
+  void cacheMayKeepOnlyFilesOfAssetsAndItsIndex() throws IOException {
     write("cache/aa/" + OWNED);
     write("cache/cc/" + JUST_PURGED);
-    write("cache/quarantine/" + PURGED + ".1.1");
+    write("cache/index");
     assertThat(unowned()).isEmpty();
 
     write("cache/bb/" + PURGED);

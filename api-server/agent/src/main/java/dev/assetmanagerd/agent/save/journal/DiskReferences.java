@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
+import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.base.DurableFiles;
@@ -36,10 +37,6 @@ import org.slf4j.LoggerFactory;
 public record DiskReferences(Path root) {
   private static final Logger log = LoggerFactory.getLogger(DiskReferences.class);
 
-  private interface Maker {
-    void make(String disk, Path reference) throws IOException;
-  }
-
   public boolean areSupported() {
     return DiskStat.of(DurableFiles.directoryOf(root)).filter(DiskStat::isXfs).isPresent();
   }
@@ -47,21 +44,22 @@ public record DiskReferences(Path root) {
   public Optional<Path> find(KnownSet set, String disk) {
     return set.getMarksCount() == 0
         ? Optional.empty()
-        : Optional.of(path(set, disk)).filter(Files::exists);
+        : Optional.of(directory(set).resolve(hash(disk))).filter(Files::exists);
   }
 
   /** Takes the files of which a new run gets reflinks. */
   public void prepared(KnownSet set, List<PlacementItem> items) {
     List<String> vmmFiles = VmFileRole.vmmFiles(set.getVariant(), set.getInfo().getNote());
-    retireExcept(set, Set.of()); // the new run shares no blocks with those of an earlier one
-    add(
-        set,
-        (disk, reference) -> {
-          for (PlacementItem item : items) {
-            if (item.fileName().equals(disk)
-                && item.mode() == PlacementMode.COPY
-                && !vmmFiles.contains(disk)
-                && item.source() instanceof PlacementSource.OfFile source) {
+    retireAll(set, /* except= */ root); // the new run shares no blocks with an earlier one
+    for (PlacementItem item : items) {
+      if (JournalMessages.file(set, item.fileName()).isPresent()
+          && item.mode() == PlacementMode.COPY
+          && !vmmFiles.contains(item.fileName())
+          && item.source() instanceof PlacementSource.OfFile source) {
+        add(
+            set,
+            item.fileName(),
+            reference -> {
               Path made = DurableFiles.temporaryOf(reference);
               if (item.secret() && !source.movable()) {
                 // Nobody writes to a cached save, and a link is quicker if it is fragmented.
@@ -69,67 +67,54 @@ public record DiskReferences(Path root) {
               } else if (Reflink.ofPlatform().tryClone(source.path(), made)) {
                 Files.move(made, reference);
               }
-            }
-          }
-        });
+            });
+      }
+    }
   }
 
   /** Gives the references of a prepared set to another one that has the same disks. */
   public void transfer(KnownSet from, KnownSet to) throws IOException {
-    for (SetFile file : to.getVariant().getFilesList()) {
-      Optional<Path> reference = find(from, file.getName());
-      if (reference.isPresent()) {
-        Files.move(reference.get(), path(to, file.getName()));
-      }
+    if (from.getMarksCount() > 0 && Files.exists(directory(from))) {
+      Files.move(directory(from), directory(to));
     }
   }
 
   /** Call it before a save is accepted, so that no crash can leave that without references. */
   void saving(KnownSet set, PendingSaveFiles files) {
-    add(
-        set,
-        (disk, reference) -> {
-          if (Files.exists(files.path(disk, Form.REFERENCE))) {
-            Files.move(files.path(disk, Form.REFERENCE), reference);
-          }
-        });
+    for (SetFile file : set.getVariant().getFilesList()) {
+      Path clone = files.path(file.getName(), Form.REFERENCE);
+      if (Files.exists(clone)) {
+        add(set, file.getName(), reference -> Files.move(clone, reference));
+      }
+    }
   }
 
   /** Gives up the references that an accepted save has replaced. */
   void saved(KnownSet set) {
-    retireExcept(
-        set,
-        set.getVariant().getFilesList().stream()
-            .map(file -> path(set, file.getName()))
-            .collect(Collectors.toSet()));
+    retireAll(set, /* except= */ directory(set));
   }
 
-  private void add(KnownSet set, Maker maker) {
-    if (!areSupported()) {
-      return;
-    }
+  private void add(KnownSet set, String disk, DurableFiles.Step make) {
     try {
-      ChecksummedFiles.createDirectory(root);
-      Files.createDirectories(directory(set));
-      for (SetFile file : set.getVariant().getFilesList()) {
-        maker.make(file.getName(), path(set, file.getName()));
+      if (areSupported()) {
+        ChecksummedFiles.createDirectory(root);
+        make.run(Files.createDirectories(directory(set)).resolve(hash(disk)));
       }
     } catch (IOException e) {
-      log.warn(
-          "the disks of {} have no reference for their next save: {}", set.getId(), e.toString());
+      log.warn("{} of {} has no reference for its next save: {}", disk, set.getId(), e.toString());
     }
   }
 
   /** A VM is waiting, so its old references are only moved to where the sweep deletes them. */
-  private void retireExcept(KnownSet set, Set<Path> kept) {
+  private void retireAll(KnownSet set, Path except) {
     try {
-      for (Path reference : ChecksummedFiles.list(directory(set))) {
-        if (!kept.contains(reference)) {
-          Files.move(reference, root.resolve(UUID.randomUUID().toString()));
+      for (Path old : ChecksummedFiles.list(ofVm(set))) {
+        if (!old.equals(except)) {
+          Files.move(old, root.resolve(UUID.randomUUID().toString()));
         }
       }
     } catch (IOException e) {
-      log.warn("cannot remove the old references in {}: {}", directory(set), e.toString());
+      log.warn("cannot remove the old references in {}: {}", ofVm(set), e.toString());
     }
   }
 
@@ -149,12 +134,12 @@ public record DiskReferences(Path root) {
     }
   }
 
-  private Path directory(KnownSet set) {
+  private Path ofVm(KnownSet set) {
     return root.resolve(hash(set.getInfo().getVm().getName()));
   }
 
-  private Path path(KnownSet set, String disk) {
-    return directory(set).resolve(hash(set.getMarks(0) + "/" + disk));
+  private Path directory(KnownSet set) {
+    return ofVm(set).resolve(hash(set.getMarks(0)));
   }
 
   private static String hash(String text) {

@@ -18,11 +18,9 @@ import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 
 /** Gets the files of the durable sets that saves build on. Thread-safe; blocks. */
 public record DurableSetFetcher(BlobCache cache, SetFiles stored, Duration fetchTimeout) {
@@ -122,23 +120,6 @@ public record DurableSetFetcher(BlobCache cache, SetFiles stored, Duration fetch
         JournalMessages.file(set, name).orElseThrow(),
         checksum -> JournalMessages.member(set, checksum),
         fetchTimeout);
-  }
-
-  /** Reads what the cache has of a file, and fetches the damaged parts again. */
-  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
-    SetFile file = JournalMessages.file(set, name).orElseThrow();
-    Set<String> names = new HashSet<>(Manifests.checksums(file));
-    names.add(SetFiles.plainName(file));
-    names.remove("");
-    for (String cached : names) {
-      var unused = cache.verify(new Sha256(cached));
-    }
-    return hold(set, name);
-  }
-
-  /** Returns false if the cache had a damaged copy of a member, which it has now quarantined. */
-  public boolean verify(Asset member) throws IOException {
-    return cache.verifyQuickly(new Sha256(member.getChecksum()));
   }
 
   /** Returns the raw bytes of a member that a pack builds on. */

@@ -353,12 +353,36 @@ public record PendingSaveFile(
   }
 
   private LocalBlob fetchParent() throws IOException {
+    // A mismatch makes the cache verify its files, so the second attempt fetches a damaged one.
+    for (int attempt = 0; attempt < 2; attempt++) {
+      LocalBlob parent = holdParent();
+      try {
+        if (hasParentsBytes(parent.path())) {
+          String id = entry.getSet().getId();
+          log.warn("{} of save {} is damaged, so another copy is used", path(Form.LINK), id);
+          return parent;
+        }
+      } catch (IOException | RuntimeException e) {
+        parent.close();
+        throw e;
+      }
+      parent.close();
+    }
+    throw lost("its parent's file is damaged, and the other copy differs too");
+  }
+
+  private LocalBlob holdParent() throws IOException {
     if (JournalMessages.file(linkedSet(), name).isEmpty()) {
       throw lost("its copy is damaged or missing");
     }
-    LocalBlob parent;
     try {
-      parent = journal.saved().holdVerified(linkedSet(), name);
+      // Otherwise each save of a damaged chain would read all earlier ones again.
+      var loss =
+          journal.saved().pendingFile(linkedSet(), name).map(one -> one.files.losses.get(name));
+      if (loss.isPresent()) {
+        throw loss.get();
+      }
+      return journal.saved().hold(linkedSet(), name);
     } catch (StatusRuntimeException e) {
       throw switch (e.getStatus().getCode()) {
         case NOT_FOUND, DATA_LOSS ->
@@ -370,19 +394,6 @@ public record PendingSaveFile(
         default -> e;
       };
     }
-    try {
-      if (!hasParentsBytes(parent.path())) {
-        throw lost("its parent's file is damaged, and the other copy differs too");
-      }
-    } catch (IOException | RuntimeException e) {
-      parent.close();
-      throw e;
-    }
-    log.warn(
-        "{} of save {} is damaged, so another copy is used",
-        path(Form.LINK),
-        entry.getSet().getId());
-    return parent;
   }
 
   private void merge() throws IOException {

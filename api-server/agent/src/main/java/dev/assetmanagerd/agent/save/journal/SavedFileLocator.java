@@ -59,17 +59,6 @@ public record SavedFileLocator(SaveJournal journal, DurableSetFetcher durableSet
     return locate(set, name, PendingSaveFile::hold, stored -> durableSets.hold(stored, name));
   }
 
-  /** Like {@link #hold(KnownSet, String)}, but does not trust the cache. */
-  LocalBlob holdVerified(KnownSet set, String name) throws IOException {
-    // Otherwise each save of a damaged chain would read all earlier ones again.
-    var loss = pendingFile(set, name).map(file -> file.files().losses.get(name));
-    if (loss.isPresent()) {
-      throw loss.get();
-    }
-    return locate(
-        set, name, PendingSaveFile::hold, stored -> durableSets.holdVerified(stored, name));
-  }
-
   private interface Use<A, R> {
     R apply(A argument) throws IOException;
   }

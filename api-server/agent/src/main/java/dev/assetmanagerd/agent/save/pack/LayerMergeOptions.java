@@ -187,7 +187,8 @@ final class LayerMergeOptions {
     return rewrite(
         Packs.maxBytes(Math.min(dataBytes, stack.pageBytes() - below.pageBytes())),
         () ->
-            packer.tryTwice(
+            LayerPacker.tryTwice(
+                file,
                 () ->
                     packer.withMembers(
                         parent, members, held -> merge(draft, below, maxBytes, held))));

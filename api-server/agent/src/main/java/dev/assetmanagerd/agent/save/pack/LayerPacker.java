@@ -77,7 +77,7 @@ final class LayerPacker implements Closeable {
     // A file that has shrunk starts anew, or its old pages would come back when it grows.
     Optional<LayerWriter.Written> layer =
         parent.isPresent() && parent.get().getSizeBytes() <= sizeBytes
-            ? tryTwice(() -> writeOn(parent.get()))
+            ? tryTwice(file, () -> writeOn(parent.get()))
             : Optional.empty();
     return new LayerMergeOptions(
         this,
@@ -98,14 +98,17 @@ final class LayerPacker implements Closeable {
   }
 
   /**
-   * The cache quarantines what the first round finds damaged, so the second fetches or computes it
+   * The cache deletes what the first round finds damaged, so the second fetches or computes it
    * again.
    */
-  <T> Optional<T> tryTwice(Attempt<T> attempt) throws IOException {
+  static <T> Optional<T> tryTwice(PendingSaveFile file, Attempt<T> attempt) throws IOException {
     try {
       Optional<T> first = attempt.run();
       return first.isPresent() ? first : attempt.run();
-    } catch (CacheFullException | NoSuchFileException | StatusRuntimeException e) {
+    } catch (BadPackException
+        | CacheFullException
+        | NoSuchFileException
+        | StatusRuntimeException e) {
       log.warn(
           "{} of save {} is packed without its parent: {}",
           file.name(),
@@ -173,10 +176,9 @@ final class LayerPacker implements Closeable {
   /** Reads the parent's topmost members. Empty if one of them was damaged. */
   <T> Optional<T> withMembers(SetFile parent, int count, MemberReader<T> reader)
       throws IOException {
-    try (BlobsInUse held = new BlobsInUse(tables.cache())) {
+    try (BlobsInUse held = new BlobsInUse()) {
       for (String checksum : Manifests.checksums(parent).subList(0, count)) {
         held.add(
-            new Sha256(checksum),
             file.journal()
                 .durableSets()
                 .holdBase(JournalMessages.member(parentSet, checksum), sizeBytes));

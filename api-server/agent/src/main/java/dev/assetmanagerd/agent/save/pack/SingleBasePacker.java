@@ -6,31 +6,23 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
-import dev.assetmanagerd.storage.cache.CacheFullException;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseCrc;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Packs one file of a pending save on at most one base. All that goes into it is checked after it
  * was read, so that damage between the check and the use cannot go unnoticed. For one thread.
  */
 public record SingleBasePacker(PendingSaveFile file) {
-  private static final Logger log = LoggerFactory.getLogger(SingleBasePacker.class);
-
   /**
    * Writes the pack, in place of an earlier one.
    *
@@ -51,22 +43,11 @@ public record SingleBasePacker(PendingSaveFile file) {
   }
 
   private Packs.Written write(LayeredFile source, Optional<Pack> base) throws IOException {
-    try {
-      // The cache quarantines a damaged base, so the second round fetches it.
-      for (int round = 0; base.isPresent() && round < 2; round++) {
-        Optional<Packs.Written> pack = writeOnBase(source, base.get());
-        if (pack.isPresent()) {
-          return pack.get();
-        }
-      }
-    } catch (BadPackException | CacheFullException | StatusRuntimeException e) {
-      log.warn(
-          "{} of save {} is packed without its base: {}",
-          file.name(),
-          file.entry().getSet().getId(),
-          e.getMessage());
-    }
-    return writeFile(source, Optional.empty());
+    Optional<Packs.Written> pack =
+        base.isEmpty()
+            ? Optional.empty()
+            : LayerPacker.tryTwice(file, () -> writeOnBase(source, base.get()));
+    return pack.isPresent() ? pack.get() : writeFile(source, Optional.empty());
   }
 
   /** Returns nothing if this host's copy of the base was damaged. */
@@ -76,21 +57,16 @@ public record SingleBasePacker(PendingSaveFile file) {
         JournalMessages.member(
             file.journal().current(file.entry().getParent()), base.getBaseChecksum());
     try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
-      FileVersion before = FileVersion.of(bytes.path());
-      Packs.Written pack =
-          writeFile(
-              source,
-              Optional.of(
-                  new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked())));
-      if (pack.file().getPack().getBaseChecksum().isEmpty()) {
-        return Optional.of(pack);
-      }
-      return sets.verify(member) && before.equals(FileVersion.of(bytes.path()))
-          ? Optional.of(pack)
-          : Optional.empty();
-    } catch (IOException e) {
-      if (sets.verify(member)) {
-        throw e;
+      Packs.Base below = new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked());
+      try {
+        Packs.Written pack = writeFile(source, Optional.of(below));
+        if (pack.file().getPack().getBaseChecksum().isEmpty() || bytes.isIntact()) {
+          return Optional.of(pack);
+        }
+      } catch (IOException e) {
+        if (bytes.isIntact()) {
+          throw e;
+        }
       }
       return Optional.empty();
     }
