@@ -65,7 +65,7 @@ class WorkPerOperationTest {
           entry("AssetSearch.find all", "counts at most 1000 matches"),
           entry("AssetSearch.find rare word", "searches the names of at most 1000 channels"),
           entry("BlobQueries.eachStored", "streams all blobs into a backup"),
-          entry("BlobQueries.liveReferences", SHARED),
+          entry("BlobQueries.liveReferences", "counts the assets of one blob, outside of apply"),
           entry("DeletedAssetRows.eachAt", SHARED),
           entry("DeletedAssetRows.filesAt", SHARED),
           entry("DeletedAssetRows.mentioning", SHARED),
