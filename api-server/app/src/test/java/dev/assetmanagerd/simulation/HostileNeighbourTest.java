@@ -100,6 +100,8 @@ class HostileNeighbourTest {
               resume.run();
             }
             stuck.saved(save, save.end(first).ok(), stuck.guest().now());
+            // Waits behind the abandoned calls, which would take a newer snapshot for a lost one.
+            save.ok();
             saveAndResume(stuck);
           }
         });

@@ -17,9 +17,6 @@ public final class SaveArrival {
 
   final @Nullable InetAddress caller;
 
-  /** The caller's idempotency key; empty if it has sent none. */
-  final String key;
-
   /** Of the first call that named the same files. */
   long firstNanos;
 
@@ -29,11 +26,7 @@ public final class SaveArrival {
   /** Of the last call that named other files, which nobody will read; 0 if there was none. */
   long unreadNanos;
 
-  /** Whether a dropped call was more than a repetition of this one. */
-  boolean standsForOthers;
-
-  private SaveArrival(long nanos, @Nullable InetAddress caller, String key) {
-    this.key = key;
+  private SaveArrival(long nanos, @Nullable InetAddress caller) {
     this.firstNanos = nanos;
     this.lastNanos = nanos;
     this.caller = caller;
@@ -43,25 +36,27 @@ public final class SaveArrival {
   public static Context now() {
     InetAddress caller =
         CallScope.current().caller() instanceof InetSocketAddress from ? from.getAddress() : null;
-    return Context.current()
-        .withValue(KEY, new SaveArrival(FileClock.nowNanos(), caller, SaveCallHandler.callerKey()));
+    return Context.current().withValue(KEY, new SaveArrival(FileClock.nowNanos(), caller));
   }
 
-  static Context at(long nanos, String key) {
-    return Context.current().withValue(KEY, new SaveArrival(nanos, null, key));
+  static Context at(long nanos) {
+    return Context.current().withValue(KEY, new SaveArrival(nanos, null));
   }
 
   static SaveArrival current() {
     return Objects.requireNonNullElseGet(
-        KEY.get(), () -> new SaveArrival(FileClock.nowNanos(), null, ""));
+        KEY.get(), () -> new SaveArrival(FileClock.nowNanos(), null));
   }
 
-  void standFor(SaveArrival dropped, boolean sameFiles, boolean sameCall) {
-    standsForOthers |= dropped.standsForOthers || !sameCall;
+  void standFor(SaveArrival dropped, boolean sameFiles) {
     if (sameFiles) {
       firstNanos = Math.min(firstNanos, dropped.firstNanos);
     }
     lastNanos = Math.max(lastNanos, dropped.lastNanos);
     unreadNanos = Math.max(unreadNanos, sameFiles ? dropped.unreadNanos : dropped.lastNanos);
+  }
+
+  boolean standsForOthers() {
+    return firstNanos < lastNanos || unreadNanos != 0;
   }
 }

@@ -247,7 +247,7 @@ public final class SaveCallHandler {
     return path.substring(path.lastIndexOf('/') + 1);
   }
 
-  static String callerKey() {
+  private static String callerKey() {
     CallScope scope = CallScope.current();
     return scope.idempotencyKey().map(given -> scope.callerName() + " " + given).orElse("");
   }

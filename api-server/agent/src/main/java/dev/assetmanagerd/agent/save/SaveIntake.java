@@ -69,7 +69,7 @@ public final class SaveIntake {
       Predicate<DirectoryRecord> read =
           record -> record.getIdentity().equals(input.record().getIdentity());
       // A caller that has gone may have let the VM run, and reused the files.
-      if (!UnaryResponses.isAwaited() && (!call.replay() || arrival.standsForOthers)) {
+      if (!UnaryResponses.isAwaited() && (!call.replay() || arrival.standsForOthers())) {
         long lost = lastLoss(directory, call, arrival);
         if (lost != 0) {
           records.recordUnread(read, lost);

@@ -23,18 +23,7 @@ public final class SaveQueue {
   private record Route(Message target, @Nullable InetAddress caller) {}
 
   private record Waiting(
-      Runnable task,
-      Context context,
-      SaveArrival arrival,
-      Route route,
-      Message request,
-      List<SnapshotFile> files) {
-    boolean repeats(Waiting other) {
-      return !arrival.key.isEmpty()
-          && arrival.key.equals(other.arrival.key)
-          && request.equals(other.request);
-    }
-  }
+      Runnable task, Context context, SaveArrival arrival, Route route, List<SnapshotFile> files) {}
 
   private final Deque<Waiting> waiting = new ArrayDeque<>();
 
@@ -59,8 +48,7 @@ public final class SaveQueue {
     }
     SaveArrival arrival = SaveArrival.current();
     waiting.add(
-        new Waiting(
-            task, Context.current(), arrival, new Route(target, arrival.caller), request, files));
+        new Waiting(task, Context.current(), arrival, new Route(target, arrival.caller), files));
     dropAbandoned();
   }
 
@@ -80,9 +68,7 @@ public final class SaveQueue {
       }
       Waiting later = kept.putIfAbsent(call.route(), call);
       if (later != null) {
-        later
-            .arrival()
-            .standFor(call.arrival(), later.files().equals(call.files()), later.repeats(call));
+        later.arrival().standFor(call.arrival(), later.files().equals(call.files()));
         latestFirst.remove();
       }
     }

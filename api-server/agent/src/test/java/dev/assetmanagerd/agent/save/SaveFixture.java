@@ -330,9 +330,6 @@ abstract class SaveFixture {
         call.getFilesList(), inventory -> SaveVmAdapter.request(call.build(), claim, inventory));
   }
 
-  /** Whether calls have the idempotency key of an accepted save. */
-  boolean replay;
-
   Publication take(List<SnapshotFile> named, Function<VmDirectoryInventory, SaveRequest> adapter)
       throws IOException {
     calls++;
@@ -341,7 +338,8 @@ abstract class SaveFixture {
     try {
       return new SaveIntake(records, placement, heap)
           .take(
-              new SaveIntake.Call(path, VmDirectoryRecords.at(path), named, replay, adapter),
+              new SaveIntake.Call(
+                  path, VmDirectoryRecords.at(path), named, /* replay= */ false, adapter),
               (directory, input) -> {
                 try {
                   return pipeline.run(directory, input, receipt);
@@ -357,7 +355,7 @@ abstract class SaveFixture {
   @CanIgnoreReturnValue
   Publication run(List<SnapshotFile> named, Function<VmDirectoryInventory, SaveRequest> adapter)
       throws IOException {
-    Context arrived = SaveArrival.at(nowNanos(), "");
+    Context arrived = SaveArrival.at(nowNanos());
     Context before = arrived.attach();
     try {
       Publication save = take(named, adapter);

@@ -35,32 +35,6 @@ class SaveQueueTest extends SaveFixture {
   }
 
   @Test
-  void retriesOfAnAcceptedSaveLeaveNoDoubtAboutTheNextDiff() throws IOException {
-    timeOut(diff(), 3, "accepted");
-    pause(1);
-    replayInTurn();
-
-    assertThat(stored(save(paused("saved", true)), "memory")).isEqualTo(pages("axaaaaaa"));
-  }
-
-  @Test
-  void retryOfAnAcceptedSaveDoesNotHideAnotherCall() throws IOException {
-    pause(1);
-    timeOut(diff(), 1, "other");
-    timeOut(diff(), 3, "accepted");
-    pause(2);
-    replayInTurn();
-
-    assertThatThrownBy(() -> save(paused("saved", true))).hasMessageContaining("could not read");
-  }
-
-  private void replayInTurn() {
-    replay = true;
-    assertThat(takeTurns()).isEqualTo(1);
-    replay = false;
-  }
-
-  @Test
   void diffThatIsOverwrittenBetweenTwoCallsCountsAsUnread() throws IOException {
     pause(1);
     timeOut(diff(), 3);
@@ -120,17 +94,13 @@ class SaveQueueTest extends SaveFixture {
   }
 
   private void timeOut(PublishSnapshotRequest.Builder call, int times) {
-    timeOut(call, times, "");
-  }
-
-  private void timeOut(PublishSnapshotRequest.Builder call, int times, String key) {
     Runnable turn =
         () ->
             assertThatThrownBy(() -> take(call.getFilesList(), adapterOf(call)))
                 .hasMessageContaining("CANCELLED");
     for (int i = 0; i < times; i++) {
       now = now.plusNanos(1000);
-      try (Context.CancellableContext caller = SaveArrival.at(nowNanos(), key).withCancellation()) {
+      try (Context.CancellableContext caller = SaveArrival.at(nowNanos()).withCancellation()) {
         caller.run(() -> queue.add(call.build(), caller.wrap(turn)));
       }
     }

@@ -164,7 +164,7 @@ class UnreadSaveTest extends SaveFixture {
 
   /** Gives a diff its turn after its caller has gone. */
   private void abandon(long arrival) {
-    Context.CancellableContext caller = SaveArrival.at(arrival, "").withCancellation();
+    Context.CancellableContext caller = SaveArrival.at(arrival).withCancellation();
     caller.cancel(null);
     assertThatThrownBy(() -> caller.call(() -> take(diff().getFilesList(), adapterOf(diff()))))
         .hasMessageContaining("CANCELLED");
