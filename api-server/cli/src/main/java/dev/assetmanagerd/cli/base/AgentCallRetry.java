@@ -24,39 +24,35 @@ public record AgentCallRetry(NodeClient client, Optional<Duration> timeout, Prin
   private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final Duration PAUSE = Duration.ofMillis(250);
 
-  public <T> T repeat(Function<NodeClient, T> call) {
-    return repeat(call, /* needsAgent= */ true);
-  }
-
-  /**
-   * Repeats a wait, also while the agent restarts. If time runs out, names the command for more.
-   */
-  public <T> T await(String command, Function<NodeClient, T> wait) {
+  /** Repeats a wait, also while the agent restarts. Gives the advice if time runs out. */
+  public <T> T await(Function<NodeClient, T> wait, String advice) {
     try {
-      return repeat(wait, /* needsAgent= */ false);
+      return repeat(/* isWait= */ true, wait);
     } catch (CallFailedException e) {
-      String advice = e.getMessage() + "; ask again with \"" + command + '"';
-      throw isTemporary(e) ? new CallFailedException(e.code(), e.info(), true, advice) : e;
+      String text = e.getMessage() + "; " + advice;
+      throw isTemporary(e) ? new CallFailedException(e.code(), e.info(), true, text) : e;
     }
   }
 
-  private <T> T repeat(Function<NodeClient, T> call, boolean needsAgent) {
+  public <T> T repeat(boolean isWait, Function<NodeClient, T> call) {
     try (NodeClient agent =
         client.forNodes(List.of(client.lastEndpoint()), RemoteCommand.ENDLESS)) {
+      Duration patience = timeout.orElse(PATIENCE);
       Stopwatch idle = Stopwatch.createStarted();
       Set<String> said = new HashSet<>();
       boolean unknown = false;
       boolean unanswered = false;
       while (true) {
+        Stopwatch attempt = Stopwatch.createStarted();
         try {
           return call.apply(agent);
         } catch (CallFailedException e) {
           if (!isTemporary(e)
-              || (needsAgent && said.isEmpty() && e.reason() == ErrorReason.NOT_CONNECTED)) {
+              || (!isWait && said.isEmpty() && e.reason() == ErrorReason.NOT_CONNECTED)) {
             throw unanswered ? e.withUnknownOutcome() : e;
           }
           boolean working = e.code() == Status.Code.DEADLINE_EXCEEDED;
-          if (working || said.isEmpty()) {
+          if (working || (isWait && attempt.elapsed().compareTo(patience.dividedBy(2)) > 0)) {
             idle.reset().start();
           }
           unanswered |= !working && e.outcomeUnknown();
@@ -65,7 +61,7 @@ public record AgentCallRetry(NodeClient client, Optional<Duration> timeout, Prin
           // A last call without time would hide the reason.
           if (agent.deadline().timeRemaining(TimeUnit.MILLISECONDS)
                   < PAUSE.multipliedBy(4).toMillis()
-              || idle.elapsed().compareTo(timeout.orElse(PATIENCE)) > 0) {
+              || idle.elapsed().compareTo(patience) > 0) {
             throw new CallFailedException(
                 e.code(), e.info(), unknown, reason + "; --timeout lets this command wait longer");
           }

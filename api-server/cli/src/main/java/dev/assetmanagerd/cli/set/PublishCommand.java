@@ -155,8 +155,9 @@ final class PublishCommand extends MutatingCommand {
 
   private static CreateSetResponse await(AgentCallRetry retry, String id) {
     var request = AwaitSnapshotRequest.newBuilder().setId(id).build();
+    String again = "ask again with \"set wait " + id + '"';
     return retry.await(
-        "set wait " + id, agent -> agent.read(SetServiceGrpc.getAwaitSnapshotMethod(), request));
+        agent -> agent.read(SetServiceGrpc.getAwaitSnapshotMethod(), request), again);
   }
 
   @Command(

@@ -103,7 +103,8 @@ final class VmOwnerCommands {
       settings.settings().ifPresent(request::setSettings);
       Function<Channel, PrepareVmResponse> call =
           NodeClient.unary(VmServiceGrpc.getPrepareVmMethod(), request.build()).compose(owner::in);
-      PrepareVmResponse response = retry(client).repeat(agent -> change(agent, call));
+      PrepareVmResponse response =
+          retry(client).repeat(/* isWait= */ false, agent -> change(agent, call));
       warn(response.getWarningsList());
       if (output() == Output.name) {
         return print(response, response.getAction());
@@ -226,11 +227,13 @@ final class VmOwnerCommands {
   }
 
   private static VmResponse untilDurable(AgentCallRetry retry, AwaitVmRequest request) {
-    String again = "vm wait " + request.getName();
-    var response =
-        retry.await(again, agent -> agent.read(VmServiceGrpc.getAwaitVmMethod(), request));
-    // Agents before 0.4.0 ignore the id, and only warn if they cannot confirm a run's last save.
     String id = request.getSaveId();
+    String again = "ask again with \"vm wait %s --save-id %s\"".formatted(request.getName(), id);
+    var response =
+        retry.await(
+            agent -> agent.read(VmServiceGrpc.getAwaitVmMethod(), request),
+            id.isEmpty() ? "repeat the command" : again);
+    // Agents before 0.4.0 ignore the id, and only warn if they cannot confirm a run's last save.
     ErrorReason reason = ErrorReason.SAVE_UNCONFIRMED;
     boolean ignored = !response.getSaveId().equals(id) && request.getOwnershipToken().isEmpty();
     boolean warned =

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.cli.base;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.client.CallFailedException;
@@ -14,10 +15,37 @@ import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class AgentCallRetryTest {
+  @Test
+  void waitOutlastsEachRestartThatFollowsALongCall() {
+    Duration patience = Duration.ofMillis(200);
+    AtomicInteger calls = new AtomicInteger();
+    try (NodeClient client =
+        new NodeClient(
+            Endpoint.parseList("a.invalid"), Duration.ofHours(1), ConnectionSecurity.PLAIN)) {
+      var retry =
+          new AgentCallRetry(client, Optional.of(patience), new PrintWriter(Writer.nullWriter()));
+
+      String answer =
+          retry.await(
+              agent -> {
+                if (calls.incrementAndGet() == 3) {
+                  return "durable";
+                }
+                NodeClient.pause(patience, false); // the agent holds the call, and then stops
+                throw new CallFailedException(Status.Code.UNAVAILABLE, "the connection has ended");
+              },
+              "ask again");
+
+      assertThat(answer).isEqualTo("durable");
+    }
+  }
+
   @ParameterizedTest
   @CsvSource({
     "UNAVAILABLE, true, true",
@@ -41,6 +69,7 @@ class AgentCallRetryTest {
           .isThrownBy(
               () ->
                   retry.repeat(
+                      /* isWait= */ false,
                       agent -> {
                         throw failures.next();
                       }))
