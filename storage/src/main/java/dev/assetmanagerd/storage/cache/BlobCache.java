@@ -28,7 +28,6 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
@@ -171,28 +170,13 @@ public final class BlobCache implements AutoCloseable {
   }
 
   private LocalBlob held(CacheEntry entry) {
-    Path path = files.path(entry.digest);
     long modified = entry.modifiedNanos;
-    AtomicBoolean closed = new AtomicBoolean();
-    return new LocalBlob() {
-      @Override
-      public Path path() {
-        return path;
-      }
-
-      @Override
-      public boolean isIntact() throws IOException {
-        return verifier.isRight(entry)
-            && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified;
-      }
-
-      @Override
-      public void close() {
-        if (closed.compareAndSet(false, true)) {
-          contents.release(entry);
-        }
-      }
-    };
+    return new HeldFile(
+        files.path(entry.digest),
+        () ->
+            verifier.isRight(entry)
+                && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified,
+        () -> contents.release(entry));
   }
 
   /**
@@ -368,15 +352,19 @@ public final class BlobCache implements AutoCloseable {
 
   /** Checks a file before a VM uses it, unless it is large and was checked recently. */
   public void quickCheck(Sha256 digest) throws IOException {
-    Optional<CacheEntry> there = contents.peek(digest);
-    if (there.isPresent()) {
-      verifier.quickCheck(there.get());
+    CacheEntry entry = contents.hold(digest, true).orElse(null);
+    if (entry != null) {
+      try {
+        verifier.quickCheck(entry);
+      } finally {
+        contents.release(entry);
+      }
     }
   }
 
-  /** Reports damage in a file that may share its blocks with cached files. */
-  public void reportDamage(FileVersion file) {
-    contents.reportDamage(file);
+  /** Reports the result of checking a file that may share its blocks with cached files. */
+  public void report(FileVersion file, boolean intact) {
+    contents.report(file, intact);
   }
 
   /** Counts the damaged files since the start. When it rises, earlier verifications are void. */

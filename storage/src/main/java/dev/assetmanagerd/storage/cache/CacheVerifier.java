@@ -62,6 +62,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
               sparseDigest)) {
         // A reflink gets the bytes on the drive, so cached pages cannot vouch for it.
         if (fromDrive || !files.canClone()) {
+          contents.report(FileVersion.of(path), /* intact= */ true);
           contents.markVerified(entry, modified, sparseDigest, damagedBefore);
         }
         return Recheck.RIGHT;
@@ -77,7 +78,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       problem = "cannot be read (" + e + ")";
     }
     if (version != null) {
-      contents.reportDamage(version); // also if it was evicted meanwhile, because reflinks remain
+      contents.report(version, false); // also if it was evicted meanwhile, because reflinks remain
     }
     return contents.discard(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }

@@ -13,7 +13,7 @@ public interface LocalBlob extends AutoCloseable {
     return false;
   }
 
-  /** False if this is a cached file that has changed or gone. The cache deletes a damaged one. */
+  /** False if a file of the cache or of a pending save has changed, or cannot be read any more. */
   default boolean isIntact() throws IOException {
     return true;
   }

@@ -5,6 +5,7 @@ import static dev.assetmanagerd.storage.cache.CacheFixture.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import dev.assetmanagerd.storage.file.FileVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -65,6 +66,26 @@ class CacheRepairTest {
       linkInstead(fixture.file(content), "second");
       assertThat(fixture.cache.verify(digest(content))).isFalse();
       assertThat(fixture.cache.counters().corrupt.sum()).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void damageCountsOnceUntilItsFileHasBeenIntactAgain() throws Exception {
+    byte[] content = content(12, MIB);
+    try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
+      fixture.fill(content);
+      FileVersion file = FileVersion.of(fixture.file(content));
+      fixture.cache.report(file, /* intact= */ false);
+      fixture.cache.report(file, /* intact= */ false);
+      assertThat(fixture.cache.damagedFiles()).isEqualTo(1);
+      fixture.hold(content).close(); // it was only misread
+
+      FileTime time = Files.getLastModifiedTime(fixture.file(content));
+      rot(fixture.file(content), content);
+      Files.setLastModifiedTime(fixture.file(content), time);
+      fixture.cache.report(file, /* intact= */ false);
+
+      assertThat(fixture.cache.holdCached(digest(content), content.length)).isEmpty();
     }
   }
 

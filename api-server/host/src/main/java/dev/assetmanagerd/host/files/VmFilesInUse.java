@@ -2,9 +2,9 @@ package dev.assetmanagerd.host.files;
 
 import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
+import dev.assetmanagerd.storage.cache.HeldFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -37,33 +37,15 @@ public final class VmFilesInUse {
       vms.remove(vm);
       throw e;
     }
-    AtomicBoolean closed = new AtomicBoolean();
-    return new LocalBlob() {
-      @Override
-      public Path path() {
-        return file.path();
-      }
-
-      @Override
-      public boolean isMovable() {
-        return file.isMovable();
-      }
-
-      @Override
-      public boolean isIntact() throws IOException {
-        return file.isIntact();
-      }
-
-      @Override
-      public void close() {
-        if (!closed.getAndSet(true)) {
+    Runnable release =
+        () -> {
           try {
             file.close();
           } finally {
             vms.remove(vm);
           }
-        }
-      }
-    };
+        };
+    return new HeldFile(
+        file.path(), file.isMovable(), file::isIntact, release, new AtomicBoolean());
   }
 }

@@ -14,6 +14,7 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SingleUseVmFile;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.PackThreads;
+import dev.assetmanagerd.storage.cache.HeldFile.Check;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
@@ -179,8 +180,8 @@ public record PendingSaveFile(
   /**
    * @param partsAreIntact decides until the CRC of the whole file is known
    */
-  private boolean readsAcceptedBytes(
-      Pass pass, Source source, PendingSaveFiles.Check partsAreIntact) throws IOException {
+  private boolean readsAcceptedBytes(Pass pass, Source source, Check partsAreIntact)
+      throws IOException {
     Optional<Integer> whole = files.checksum(name, Form.PLAIN).map(Checksum::getSparseCrc);
     int crc;
     try {
@@ -285,7 +286,7 @@ public record PendingSaveFile(
     boolean intact = hasDiffs(quickly);
     for (DiffParentFile.Slot slot : slots()) {
       Path file = files.path(slot.name(), slot.form());
-      PendingSaveFiles.Check check =
+      Check check =
           () ->
               slot.form() == Form.LINK
                   ? hasParentsBytes(file)

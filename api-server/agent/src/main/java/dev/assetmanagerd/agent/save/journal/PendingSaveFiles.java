@@ -17,6 +17,8 @@ import dev.assetmanagerd.packing.BadPackException;
 import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheReservations;
+import dev.assetmanagerd.storage.cache.HeldFile;
+import dev.assetmanagerd.storage.cache.HeldFile.Check;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.Preallocation;
@@ -35,7 +37,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -214,14 +215,7 @@ public final class PendingSaveFiles {
                           expected.getSparseDigest());
                   case KIND_NOT_SET -> Files.exists(file);
                 });
-    if (!intact) {
-      trusted.foundDamage(file);
-    }
-    return intact;
-  }
-
-  public interface Check {
-    boolean run() throws IOException;
+    return trusted.report(file, intact);
   }
 
   /** Runs a check, which also fails if damage keeps it from reading its files. */
@@ -277,20 +271,12 @@ public final class PendingSaveFiles {
   /** Keeps the files until the result is closed. The caller must have retained them. */
   public LocalBlob held(Path file) {
     holders.incrementAndGet();
-    AtomicBoolean closed = new AtomicBoolean();
-    return new LocalBlob() {
-      @Override
-      public Path path() {
-        return file;
-      }
-
-      @Override
-      public void close() {
-        if (!closed.getAndSet(true)) {
-          release();
-        }
-      }
-    };
+    Check readable =
+        () -> {
+          var unused = SparseCrc.of(file);
+          return true;
+        };
+    return new HeldFile(file, () -> holds(readable) || trusted.report(file, false), this::release);
   }
 
   static Path disposableMark(Path directory) {

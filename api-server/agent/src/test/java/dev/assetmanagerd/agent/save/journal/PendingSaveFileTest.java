@@ -81,6 +81,17 @@ class PendingSaveFileTest extends JournalFixture {
     assertResumes(1);
   }
 
+  @Test
+  void fileThatAVmCannotReadIsNotIntact() throws IOException {
+    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    try (LocalBlob held = file(0).holdForVm()) {
+      assertThat(held.isIntact()).isTrue();
+      Files.delete(held.path());
+      assertThat(held.isIntact()).isFalse();
+    }
+    assertResumes(0);
+  }
+
   @ParameterizedTest
   @EnumSource(Harm.class)
   void damagedInheritedFileIsFetchedAgain(Harm harm) throws IOException {
