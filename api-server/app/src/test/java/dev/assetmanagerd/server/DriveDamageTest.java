@@ -416,15 +416,21 @@ class DriveDamageTest extends GuestFixture {
   }
 
   /** A group-writable file is copied and compared. A read error in a copy takes the same path. */
-  @Test
-  void damageFoundWhileAFileIsPlacedIsRepaired() throws Exception {
-    bootWithSpareFile("placed");
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damageFoundWhileAFileIsPlacedIsRepaired(boolean onlyOnDrive) throws Exception {
+    bootWithSpareFile("placed-" + onlyOnDrive);
     Path file = cached(new Sha256(TestWeb.sha256(spare)));
-    flip(file, 5);
+    if (onlyOnDrive) {
+      assertThat(file).hasBinaryContent(spare); // fills the page cache
+      damageOnDrive(file);
+    } else {
+      flip(file, 5);
+    }
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-rw-r--"));
 
     Path other = vm(host, "other");
-    host.run("asset", "prepare", "placed.other", "--target=" + other);
+    host.run("asset", "prepare", "placed-" + onlyOnDrive + ".other", "--target=" + other);
 
     assertThat(TestNode.filesOfSize(other, spare.length))
         .singleElement()

@@ -171,12 +171,13 @@ public final class BlobCache implements AutoCloseable {
 
   private LocalBlob held(CacheEntry entry) {
     long modified = entry.modifiedNanos;
-    return new HeldFile(
-        files.path(entry.digest),
-        () ->
-            verifier.isRight(entry)
-                && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified,
-        () -> contents.release(entry));
+    HeldFile.Check intact =
+        fromDrive ->
+            (fromDrive
+                    ? recheck(entry.digest, bytes -> {}) == Recheck.RIGHT
+                    : verifier.isRight(entry))
+                && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified;
+    return new HeldFile(files.path(entry.digest), intact, () -> contents.release(entry));
   }
 
   /**
@@ -362,9 +363,14 @@ public final class BlobCache implements AutoCloseable {
     }
   }
 
-  /** Reports the result of checking a file that may share its blocks with cached files. */
-  public void report(FileVersion file, boolean intact) {
-    contents.report(file, intact);
+  /** Reports damage in a file that may share its blocks with cached files. */
+  public void reportDamage(FileVersion file) {
+    contents.reportDamage(file);
+  }
+
+  /** Whether a file was ever misread. Even if the drive is right, a wrong page may stay mapped. */
+  public boolean isDamaged(FileVersion file) {
+    return contents.isDamaged(file);
   }
 
   /** Counts the damaged files since the start. When it rises, earlier verifications are void. */

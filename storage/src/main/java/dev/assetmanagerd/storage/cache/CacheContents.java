@@ -61,7 +61,6 @@ final class CacheContents {
   private final CacheIndex index;
 
   private final Set<FileVersion> damaged = new HashSet<>();
-  private int damagedFiles;
 
   private long entryBytes;
   private long reservedBytes;
@@ -127,13 +126,8 @@ final class CacheContents {
     long modified;
     try {
       modified = files.modifiedNanos(digest, entry.sizeBytes);
-    } catch (NoSuchFileException e) {
-      release(entry);
-      markLost(entry);
-      return Optional.empty();
     } catch (IOException e) {
-      log.warn("Cannot read the attributes of {} in the cache: {}", digest, e.toString());
-      modified = Long.MIN_VALUE;
+      modified = Long.MIN_VALUE; // the verification finds out why
     }
     synchronized (this) {
       entry.verified &= entry.present && entry.modifiedNanos == modified;
@@ -181,7 +175,7 @@ final class CacheContents {
   /** Has no effect if damage was found after the read began, at {@code damagedBefore}. */
   synchronized void markVerified(
       CacheEntry entry, long modifiedNanos, String sparseDigest, int damagedBefore) {
-    if (damagedFiles != damagedBefore) {
+    if (damaged.size() != damagedBefore) {
       return;
     }
     entry.sparseDigest = sparseDigest;
@@ -191,16 +185,14 @@ final class CacheContents {
   }
 
   /**
-   * Damage makes every file unverified, also after a restart, because any may share the bad block.
-   * A file that stays damaged does that only once, however often it is read.
+   * Makes every file unverified, also after a restart, because any may share the bad block. Each
+   * damaged file does that only once, and is never verified again.
    */
-  void report(FileVersion file, boolean intact) {
+  void reportDamage(FileVersion file) {
     synchronized (this) {
-      boolean isNews = intact ? damaged.remove(file) : damaged.add(file);
-      if (intact || !isNews) {
+      if (!damaged.add(file)) {
         return;
       }
-      damagedFiles++;
       entries.values().forEach(this::markUnverified);
     }
     synchronized (index) {
@@ -213,8 +205,12 @@ final class CacheContents {
     }
   }
 
+  synchronized boolean isDamaged(FileVersion file) {
+    return damaged.contains(file);
+  }
+
   synchronized int damagedFiles() {
-    return damagedFiles;
+    return damaged.size();
   }
 
   /** Removes the entry of a file that has disappeared. */

@@ -54,6 +54,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       version =
           modified == entry.modifiedNanos && entry.isVerifiable() ? FileVersion.of(path) : null;
       if (modified != Long.MIN_VALUE
+          && !contents.isDamaged(FileVersion.of(path))
           && ContentDigests.matches(
               sink ->
                   SparseReader.copyToCheck(
@@ -62,7 +63,6 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
               sparseDigest)) {
         // A reflink gets the bytes on the drive, so cached pages cannot vouch for it.
         if (fromDrive || !files.canClone()) {
-          contents.report(FileVersion.of(path), /* intact= */ true);
           contents.markVerified(entry, modified, sparseDigest, damagedBefore);
         }
         return Recheck.RIGHT;
@@ -78,7 +78,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       problem = "cannot be read (" + e + ")";
     }
     if (version != null) {
-      contents.report(version, false); // also if it was evicted meanwhile, because reflinks remain
+      contents.reportDamage(version); // also if it was evicted meanwhile, because reflinks remain
     }
     return contents.discard(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
@@ -116,8 +116,13 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
 
   /** A matching CRC is enough. If that is unknown or differs, the digest decides. */
   boolean isRight(CacheEntry entry) throws IOException {
-    if (entry.crc.isPresent() && crcOf(entry).equals(entry.crc)) {
-      return true;
+    OptionalInt known = entry.crc;
+    try {
+      if (known.isPresent() && SparseCrc.of(files.path(entry.digest)) == known.getAsInt()) {
+        return true;
+      }
+    } catch (IOException e) {
+      // The verification finds out why.
     }
     SparseCrc crc = new SparseCrc();
     boolean right = read(entry, entry.sparseDigest, /* fromDrive= */ false, crc) == Recheck.RIGHT;
@@ -125,14 +130,6 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       entry.crc = OptionalInt.of(crc.finish());
     }
     return right;
-  }
-
-  private OptionalInt crcOf(CacheEntry entry) {
-    try {
-      return OptionalInt.of(SparseCrc.of(files.path(entry.digest)));
-    } catch (IOException e) {
-      return OptionalInt.empty(); // the verification finds out why
-    }
   }
 
   /** Returns whether the process or the host lacks resources, which says nothing about the file. */

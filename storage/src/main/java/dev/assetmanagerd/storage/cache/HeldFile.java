@@ -9,7 +9,7 @@ public record HeldFile(
     Path path, boolean isMovable, Check intact, Runnable release, AtomicBoolean closed)
     implements LocalBlob {
   public interface Check {
-    boolean run() throws IOException;
+    boolean passes(boolean fromDrive) throws IOException;
   }
 
   public HeldFile(Path path, Check intact, Runnable release) {
@@ -17,8 +17,8 @@ public record HeldFile(
   }
 
   @Override
-  public boolean isIntact() throws IOException {
-    return intact.run();
+  public boolean isIntact(boolean fromDrive) throws IOException {
+    return intact.passes(fromDrive);
   }
 
   @Override

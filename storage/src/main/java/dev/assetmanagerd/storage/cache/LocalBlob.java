@@ -13,8 +13,8 @@ public interface LocalBlob extends AutoCloseable {
     return false;
   }
 
-  /** False if a file of the cache or of a pending save has changed, or cannot be read any more. */
-  default boolean isIntact() throws IOException {
+  /** Checks a file after its use. If this is false, hold it again to get a right one. */
+  default boolean isIntact(boolean fromDrive) throws IOException {
     return true;
   }
 

@@ -14,6 +14,8 @@ import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Damaged files, and changes that people make to the directory. */
 class CacheRepairTest {
@@ -33,21 +35,22 @@ class CacheRepairTest {
     assertThat(foreign).exists();
   }
 
-  @Test
-  void heldFileIsNotIntactOnceItWasWrittenToOrReplaced() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void heldFileIsNotIntactOnceItWasWrittenToOrReplaced(boolean fromDrive) throws Exception {
     byte[] content = content(3, MIB);
     try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB);
         LocalBlob first = fixture.hold(content, TestSource.good(content))) {
-      assertThat(first.isIntact()).isTrue();
+      assertThat(first.isIntact(fromDrive)).isTrue();
       rot(fixture.file(content), content);
-      assertThat(first.isIntact()).isFalse();
+      assertThat(first.isIntact(fromDrive)).isFalse();
       assertThat(fixture.file(content)).doesNotExist();
 
       try (LocalBlob second = fixture.hold(content, TestSource.good(content))) {
-        assertThat(first.isIntact()).isFalse();
-        assertThat(second.isIntact()).isTrue();
+        assertThat(first.isIntact(fromDrive)).isFalse();
+        assertThat(second.isIntact(fromDrive)).isTrue();
         Files.setLastModifiedTime(second.path(), FileTime.fromMillis(1));
-        assertThat(second.isIntact()).isFalse();
+        assertThat(second.isIntact(fromDrive)).isFalse();
       }
     }
   }
@@ -70,22 +73,18 @@ class CacheRepairTest {
   }
 
   @Test
-  void damageCountsOnceUntilItsFileHasBeenIntactAgain() throws Exception {
+  void fileThatWasMisreadOnceIsReplaced() throws Exception {
     byte[] content = content(12, MIB);
     try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
       fixture.fill(content);
-      FileVersion file = FileVersion.of(fixture.file(content));
-      fixture.cache.report(file, /* intact= */ false);
-      fixture.cache.report(file, /* intact= */ false);
+      Path link = Files.createLink(temp.resolve("of a save"), fixture.file(content));
+      fixture.cache.reportDamage(FileVersion.of(link));
+      fixture.cache.reportDamage(FileVersion.of(link));
+
+      fixture.fill(content);
+
+      assertThat(Files.isSameFile(link, fixture.file(content))).isFalse();
       assertThat(fixture.cache.damagedFiles()).isEqualTo(1);
-      fixture.hold(content).close(); // it was only misread
-
-      FileTime time = Files.getLastModifiedTime(fixture.file(content));
-      rot(fixture.file(content), content);
-      Files.setLastModifiedTime(fixture.file(content), time);
-      fixture.cache.report(file, /* intact= */ false);
-
-      assertThat(fixture.cache.holdCached(digest(content), content.length)).isEmpty();
     }
   }
 

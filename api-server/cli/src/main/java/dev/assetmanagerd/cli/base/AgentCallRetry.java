@@ -52,7 +52,8 @@ public record AgentCallRetry(NodeClient client, Optional<Duration> timeout, Prin
             throw unanswered ? e.withUnknownOutcome() : e;
           }
           boolean working = e.code() == Status.Code.DEADLINE_EXCEEDED;
-          if (working || (isWait && attempt.elapsed().compareTo(patience.dividedBy(2)) > 0)) {
+          boolean held = attempt.elapsed().compareTo(patience.dividedBy(2)) > 0;
+          if (working || (isWait && (held || said.isEmpty()))) {
             idle.reset().start();
           }
           unanswered |= !working && e.outcomeUnknown();

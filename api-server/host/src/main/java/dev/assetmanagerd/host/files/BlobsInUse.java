@@ -23,14 +23,14 @@ public final class BlobsInUse implements AutoCloseable {
   }
 
   public boolean areIntact() throws IOException {
-    return areIntact(blobs);
+    return areIntact(blobs, /* fromDrive= */ false);
   }
 
   /** Checks them all, so that one more attempt is enough. */
-  public static boolean areIntact(List<LocalBlob> blobs) throws IOException {
+  public static boolean areIntact(List<LocalBlob> blobs, boolean fromDrive) throws IOException {
     boolean intact = true;
     for (LocalBlob blob : blobs) {
-      intact &= blob.isIntact();
+      intact &= blob.isIntact(fromDrive);
     }
     return intact;
   }

@@ -160,7 +160,8 @@ final class FetchedFiles implements AutoCloseable {
   }
 
   boolean areIntact() throws IOException {
-    return BlobsInUse.areIntact(Lists.transform(files, CompletableFuture::join));
+    var held = Lists.transform(files, CompletableFuture::join);
+    return BlobsInUse.areIntact(held, /* fromDrive= */ true); // as a reflink has them
   }
 
   boolean isMovable(int number) {

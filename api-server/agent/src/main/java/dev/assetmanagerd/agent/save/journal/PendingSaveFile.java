@@ -14,8 +14,9 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SingleUseVmFile;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.PackThreads;
-import dev.assetmanagerd.storage.cache.HeldFile.Check;
+import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import io.grpc.StatusRuntimeException;
@@ -180,8 +181,8 @@ public record PendingSaveFile(
   /**
    * @param partsAreIntact decides until the CRC of the whole file is known
    */
-  private boolean readsAcceptedBytes(Pass pass, Source source, Check partsAreIntact)
-      throws IOException {
+  private boolean readsAcceptedBytes(
+      Pass pass, Source source, PendingSaveFiles.Check partsAreIntact) throws IOException {
     Optional<Integer> whole = files.checksum(name, Form.PLAIN).map(Checksum::getSparseCrc);
     int crc;
     try {
@@ -286,7 +287,7 @@ public record PendingSaveFile(
     boolean intact = hasDiffs(quickly);
     for (DiffParentFile.Slot slot : slots()) {
       Path file = files.path(slot.name(), slot.form());
-      Check check =
+      PendingSaveFiles.Check check =
           () ->
               slot.form() == Form.LINK
                   ? hasParentsBytes(file)
@@ -342,6 +343,11 @@ public record PendingSaveFile(
   }
 
   private boolean hasParentsBytes(Path file) throws IOException {
+    BlobCache cache = journal.durableSets().cache();
+    if (file.equals(path(Form.LINK))
+        && PendingSaveFiles.holds(() -> cache.isDamaged(FileVersion.of(file)))) {
+      return false;
+    }
     // The link beneath a diff may be from an earlier save than its parent.
     Optional<Checksum> expected =
         files

@@ -18,7 +18,6 @@ import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.CacheReservations;
 import dev.assetmanagerd.storage.cache.HeldFile;
-import dev.assetmanagerd.storage.cache.HeldFile.Check;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.DiskFailure;
 import dev.assetmanagerd.storage.file.Preallocation;
@@ -215,7 +214,14 @@ public final class PendingSaveFiles {
                           expected.getSparseDigest());
                   case KIND_NOT_SET -> Files.exists(file);
                 });
-    return trusted.report(file, intact);
+    if (!intact) {
+      trusted.foundDamage(file);
+    }
+    return intact;
+  }
+
+  public interface Check {
+    boolean run() throws IOException;
   }
 
   /** Runs a check, which also fails if damage keeps it from reading its files. */
@@ -271,12 +277,7 @@ public final class PendingSaveFiles {
   /** Keeps the files until the result is closed. The caller must have retained them. */
   public LocalBlob held(Path file) {
     holders.incrementAndGet();
-    Check readable =
-        () -> {
-          var unused = SparseCrc.of(file);
-          return true;
-        };
-    return new HeldFile(file, () -> holds(readable) || trusted.report(file, false), this::release);
+    return new HeldFile(file, fromDrive -> !trusted.distrust(file), this::release);
   }
 
   static Path disposableMark(Path directory) {

@@ -2,8 +2,8 @@ package dev.assetmanagerd.agent.save.journal;
 
 import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.storage.cache.BlobCache;
-import dev.assetmanagerd.storage.cache.HeldFile.Check;
 import dev.assetmanagerd.storage.file.FileVersion;
+import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -42,7 +42,7 @@ public final class VerifiedPendingFiles {
   }
 
   /** Checks a file while a VM waits. A large one is read only if it is not trusted. */
-  boolean check(Path file, Check byReading) throws IOException {
+  boolean check(Path file, PendingSaveFiles.Check byReading) throws IOException {
     if (contains(file) && sizes.isLarge(SparseFiles.dataBytes(file))) {
       return true;
     }
@@ -56,16 +56,21 @@ public final class VerifiedPendingFiles {
     return intact;
   }
 
-  /** Reports and returns the result of reading a file. Any other may share its damage. */
-  boolean report(Path file, boolean intact) throws IOException {
-    if (!intact) {
-      versions.clear();
-    }
+  /** Has all files read before their next use. Returns whether this one would have been spared. */
+  boolean distrust(Path file) throws IOException {
+    boolean trusted = contains(file);
+    versions.clear();
+    return trusted;
+  }
+
+  /** Call this if a file has wrong bytes or cannot be read, because any other may share them. */
+  void foundDamage(Path file) throws IOException {
+    versions.clear();
+    var unused = PageCache.drop(file); // the drive may only have misread it
     try {
-      cache.report(FileVersion.of(file), intact);
+      cache.reportDamage(FileVersion.of(file));
     } catch (NoSuchFileException e) {
       // A missing file says nothing about the drive.
     }
-    return intact;
   }
 }

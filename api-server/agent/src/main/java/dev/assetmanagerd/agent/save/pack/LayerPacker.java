@@ -5,6 +5,7 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
+import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.host.files.BlobsInUse;
 import dev.assetmanagerd.host.files.PageHashTableCache;
@@ -173,15 +174,20 @@ final class LayerPacker implements Closeable {
     Optional<T> read(BlobsInUse members) throws IOException;
   }
 
-  /** Reads the parent's topmost members. Empty if one of them was damaged. */
   <T> Optional<T> withMembers(SetFile parent, int count, MemberReader<T> reader)
       throws IOException {
+    return withMembers(file, Manifests.checksums(parent).subList(0, count), sizeBytes, reader);
+  }
+
+  /** Reads members of a file's parent. Empty if one of them was damaged. */
+  static <T> Optional<T> withMembers(
+      PendingSaveFile file, List<String> checksums, long bytes, MemberReader<T> reader)
+      throws IOException {
+    KnownSet parent = file.journal().current(file.entry().getParent());
     try (BlobsInUse held = new BlobsInUse()) {
-      for (String checksum : Manifests.checksums(parent).subList(0, count)) {
-        held.add(
-            file.journal()
-                .durableSets()
-                .holdBase(JournalMessages.member(parentSet, checksum), sizeBytes));
+      for (String checksum : checksums) {
+        Asset member = JournalMessages.member(parent, checksum);
+        held.add(file.journal().durableSets().holdBase(member, bytes));
       }
       try {
         return reader.read(held);

@@ -1,19 +1,16 @@
 package dev.assetmanagerd.agent.save.pack;
 
-import dev.assetmanagerd.agent.save.inventory.JournalMessages;
-import dev.assetmanagerd.agent.save.journal.DurableSetFetcher;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.Packs;
 import dev.assetmanagerd.set.v1.Pack;
-import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
@@ -52,24 +49,17 @@ public record SingleBasePacker(PendingSaveFile file) {
 
   /** Returns nothing if this host's copy of the base was damaged. */
   private Optional<Packs.Written> writeOnBase(LayeredFile source, Pack base) throws IOException {
-    DurableSetFetcher sets = file.journal().durableSets();
-    Asset member =
-        JournalMessages.member(
-            file.journal().current(file.entry().getParent()), base.getBaseChecksum());
-    try (LocalBlob bytes = sets.holdBase(member, source.dataBytes())) {
-      Packs.Base below = new Packs.Base(bytes.path(), base.getBaseChecksum(), base.getBasePacked());
-      try {
-        Packs.Written pack = writeFile(source, Optional.of(below));
-        if (pack.file().getPack().getBaseChecksum().isEmpty() || bytes.isIntact()) {
-          return Optional.of(pack);
-        }
-      } catch (IOException e) {
-        if (bytes.isIntact()) {
-          throw e;
-        }
-      }
-      return Optional.empty();
-    }
+    String checksum = base.getBaseChecksum();
+    return LayerPacker.withMembers(
+        file,
+        List.of(checksum),
+        source.dataBytes(),
+        held -> {
+          var below = new Packs.Base(held.paths().get(0), checksum, base.getBasePacked());
+          Packs.Written pack = writeFile(source, Optional.of(below));
+          boolean right = pack.file().getPack().getBaseChecksum().isEmpty() || held.areIntact();
+          return right ? Optional.of(pack) : Optional.empty();
+        });
   }
 
   private Packs.Written writeFile(LayeredFile source, Optional<Packs.Base> base)

@@ -82,14 +82,27 @@ class PendingSaveFileTest extends JournalFixture {
   }
 
   @Test
-  void fileThatAVmCannotReadIsNotIntact() throws IOException {
+  void linkThatWasMisreadOnceIsNotUsedAgain() throws IOException {
     acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
+    Path link = file(0).path(Form.LINK);
+    file(0).files().trusted.foundDamage(link);
+
     try (LocalBlob held = file(0).holdForVm()) {
-      assertThat(held.isIntact()).isTrue();
-      Files.delete(held.path());
-      assertThat(held.isIntact()).isFalse();
+      assertThat(Files.isSameFile(held.path(), link)).isFalse();
     }
     assertResumes(0);
+  }
+
+  @Test
+  void trustedFileThatCannotBePlacedIsReadByTheNextAttempt() throws IOException {
+    acceptFull(0);
+    file(0).files().trusted.add(file(0).path(Form.PLAIN));
+
+    try (LocalBlob held = file(0).files().held(file(0).path(Form.PLAIN))) {
+      assertThat(held.isIntact(/* fromDrive= */ true)).isFalse();
+      assertThat(file(0).files().trusted.contains(held.path())).isFalse();
+      assertThat(held.isIntact(/* fromDrive= */ true)).as("no endless attempts").isTrue();
+    }
   }
 
   @ParameterizedTest
