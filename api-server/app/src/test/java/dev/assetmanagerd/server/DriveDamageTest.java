@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
@@ -125,6 +126,39 @@ class DriveDamageTest extends GuestFixture {
     findDamageElsewhere();
 
     resume("after");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void misreadPageInMemoryIsDamageAlthoughTheDriveIsRight(boolean afterRestart) throws Exception {
+    bootWithSpareFile("misread-" + afterRestart);
+    Sha256 digest = new Sha256(TestWeb.sha256(spare));
+    misread(cached(digest));
+
+    if (afterRestart) {
+      host.close();
+      Files.delete(host.directory.resolve("cache/index"));
+      host.start();
+      assertThat(host.cache().holdCached(digest, spare.length)).isEmpty();
+    } else {
+      assertThat(host.cache().verify(digest)).isFalse();
+    }
+  }
+
+  /** Leaves a wrong page in memory, as one bad read of a good sector does. */
+  private void misread(Path file) throws Exception {
+    String readWhileWrong =
+        """
+        sync -f "$0"
+        sector=$(xfs_bmap "$0" | awk 'NR > 1 && $3 != "hole" { print $3 + 0; exit }')
+        dd if="$1" of="$1.sector" skip="$sector" count=1
+        dd if=/dev/urandom of="$1" seek="$sector" count=1 conv=notrunc
+        dd if="$0" iflag=nocache count=0
+        cat "$0" >/dev/null
+        dd if="$1.sector" of="$1" seek="$sector" conv=notrunc
+        """;
+    Path drive = xfs.directory().resolveSibling("image");
+    assertThat(exec("sh", "-ec", readWhileWrong, file.toString(), drive.toString())).isZero();
   }
 
   /** Damages all files that share this file's first block, but not their pages in memory. */
@@ -358,7 +392,7 @@ class DriveDamageTest extends GuestFixture {
     Sha256 memory = SetFiles.nameOf(assertStored());
     Runnable damage = damageOnce(cached(memory));
 
-    var unused = host.cache().recheck(memory, bytes -> damage.run());
+    var unused = host.cache().recheck(memory, Optional.of(bytes -> damage.run()));
 
     resume("again");
   }

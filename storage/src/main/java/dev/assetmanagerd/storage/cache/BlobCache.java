@@ -173,9 +173,8 @@ public final class BlobCache implements AutoCloseable {
     long modified = entry.modifiedNanos;
     HeldFile.Check intact =
         fromDrive ->
-            (fromDrive
-                    ? recheck(entry.digest, bytes -> {}) == Recheck.RIGHT
-                    : verifier.isRight(entry))
+            (fromDrive ? verify(entry.digest) : verifier.isRight(entry))
+                && Files.exists(files.path(entry.digest))
                 && files.modifiedNanos(entry.digest, entry.sizeBytes) == modified;
     return new HeldFile(files.path(entry.digest), intact, () -> contents.release(entry));
   }
@@ -348,7 +347,7 @@ public final class BlobCache implements AutoCloseable {
 
   /** Reads a file again. Returns false if it was damaged or unreadable, and is now deleted. */
   public boolean verify(Sha256 digest) throws IOException {
-    return recheck(digest, bytes -> {}) != Recheck.WRONG;
+    return recheck(digest, Optional.empty()) != Recheck.WRONG;
   }
 
   /** Checks a file before a VM uses it, unless it is large and was checked recently. */
@@ -363,14 +362,9 @@ public final class BlobCache implements AutoCloseable {
     }
   }
 
-  /** Reports damage in a file that may share its blocks with cached files. */
-  public void reportDamage(FileVersion file) {
-    contents.reportDamage(file);
-  }
-
-  /** Whether a file was ever misread. Even if the drive is right, a wrong page may stay mapped. */
-  public boolean isDamaged(FileVersion file) {
-    return contents.isDamaged(file);
+  /** Reports the result of verifying a file that may share its blocks with cached files. */
+  public void report(FileVersion file, boolean intact) {
+    contents.report(file, intact);
   }
 
   /** Counts the damaged files since the start. When it rises, earlier verifications are void. */
@@ -405,13 +399,13 @@ public final class BlobCache implements AutoCloseable {
   }
 
   /**
-   * Verifies a file like {@link #verify}, at the caller's pace.
+   * Verifies a file like {@link #verify}.
    *
-   * @param pace gets the number of bytes after each read, and may wait
+   * @param scrub gets the number of bytes after each read, and may wait
    */
-  public Recheck recheck(Sha256 digest, LongConsumer pace) throws IOException {
+  public Recheck recheck(Sha256 digest, Optional<LongConsumer> scrub) throws IOException {
     CacheEntry entry = contents.peek(digest).orElse(null);
-    return entry == null ? Recheck.GONE : verifier.verify(entry, entry.sparseDigest, pace);
+    return entry == null ? Recheck.GONE : verifier.verify(entry, entry.sparseDigest, scrub);
   }
 
   /** Returns the counters since the cache was opened. */

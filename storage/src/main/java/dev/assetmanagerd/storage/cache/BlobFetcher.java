@@ -51,7 +51,8 @@ record BlobFetcher(
     contents.markUnverified(entry);
     new BlockIndexFiles(files).delete(entry.digest);
     try {
-      var unused = ranges.submit(() -> verifier.verify(entry, entry.sparseDigest, bytes -> {}));
+      var unused =
+          ranges.submit(() -> verifier.verify(entry, entry.sparseDigest, Optional.empty()));
     } catch (RejectedExecutionException e) {
       // The next caller that needs the file verifies it.
     }

@@ -61,6 +61,7 @@ final class CacheContents {
   private final CacheIndex index;
 
   private final Set<FileVersion> damaged = new HashSet<>();
+  private int damagedFiles;
 
   private long entryBytes;
   private long reservedBytes;
@@ -175,7 +176,7 @@ final class CacheContents {
   /** Has no effect if damage was found after the read began, at {@code damagedBefore}. */
   synchronized void markVerified(
       CacheEntry entry, long modifiedNanos, String sparseDigest, int damagedBefore) {
-    if (damaged.size() != damagedBefore) {
+    if (damagedFiles != damagedBefore) {
       return;
     }
     entry.sparseDigest = sparseDigest;
@@ -185,14 +186,16 @@ final class CacheContents {
   }
 
   /**
-   * Makes every file unverified, also after a restart, because any may share the bad block. Each
-   * damaged file does that only once, and is never verified again.
+   * Damage makes every file unverified, also after a restart, because any may share the bad block.
+   * A file that stays damaged does that only once, however often it is read.
    */
-  void reportDamage(FileVersion file) {
+  void report(FileVersion file, boolean intact) {
     synchronized (this) {
-      if (!damaged.add(file)) {
+      boolean changes = intact ? damaged.remove(file) : damaged.add(file);
+      if (intact || !changes) {
         return;
       }
+      damagedFiles++;
       entries.values().forEach(this::markUnverified);
     }
     synchronized (index) {
@@ -205,12 +208,8 @@ final class CacheContents {
     }
   }
 
-  synchronized boolean isDamaged(FileVersion file) {
-    return damaged.contains(file);
-  }
-
   synchronized int damagedFiles() {
-    return damaged.size();
+    return damagedFiles;
   }
 
   /** Removes the entry of a file that has disappeared. */

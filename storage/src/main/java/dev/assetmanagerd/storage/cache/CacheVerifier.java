@@ -29,15 +29,24 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
   private static final long QUICK_CHECK_BYTES_PER_SECOND = 16 << 20;
 
   /**
-   * Verifies a file against {@code sparseDigest}, or against its SHA-256 if that is empty. Throws
-   * if resources are short, or a damaged file cannot be deleted.
+   * Verifies a file against {@code sparseDigest}, or against its SHA-256 if that is empty. A hard
+   * link gets the pages in memory and a reflink the bytes on the drive, and either can be wrong
+   * alone.
+   *
+   * @param scrub if present, a file that is not in doubt is only read from the drive, at this pace
    */
-  Recheck verify(CacheEntry entry, String sparseDigest, LongConsumer pace) throws IOException {
+  Recheck verify(CacheEntry entry, String sparseDigest, Optional<LongConsumer> scrub)
+      throws IOException {
+    ByteSink seen = ByteSink.counting(scrub.orElse(bytes -> {}));
     int damagedBefore;
     Recheck result;
     do { // damage that is found meanwhile may be in a block that was already read
       damagedBefore = contents.damagedFiles();
-      result = read(entry, sparseDigest, files.canClone(), ByteSink.counting(pace));
+      boolean onlyDrive = scrub.isPresent() && entry.verified && files.canClone();
+      result = read(entry, sparseDigest, onlyDrive, seen);
+      if (result == Recheck.RIGHT && files.canClone() && !onlyDrive) {
+        result = read(entry, sparseDigest, /* fromDrive= */ true, seen);
+      }
     } while (result == Recheck.RIGHT && contents.damagedFiles() != damagedBefore);
     return result;
   }
@@ -54,15 +63,14 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       version =
           modified == entry.modifiedNanos && entry.isVerifiable() ? FileVersion.of(path) : null;
       if (modified != Long.MIN_VALUE
-          && !contents.isDamaged(FileVersion.of(path))
           && ContentDigests.matches(
               sink ->
                   SparseReader.copyToCheck(
                       path, fromDrive, seen.andThen(sink), LinkOption.NOFOLLOW_LINKS),
               entry.digest.hex(),
               sparseDigest)) {
-        // A reflink gets the bytes on the drive, so cached pages cannot vouch for it.
         if (fromDrive || !files.canClone()) {
+          contents.report(FileVersion.of(path), /* intact= */ true);
           contents.markVerified(entry, modified, sparseDigest, damagedBefore);
         }
         return Recheck.RIGHT;
@@ -78,7 +86,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
       problem = "cannot be read (" + e + ")";
     }
     if (version != null) {
-      contents.reportDamage(version); // also if it was evicted meanwhile, because reflinks remain
+      contents.report(version, false); // also if it was evicted meanwhile, because reflinks remain
     }
     return contents.discard(entry, problem) ? Recheck.WRONG : Recheck.GONE;
   }
@@ -97,7 +105,8 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
     synchronized (entry) {
       held = contents.holdVerified(digest, true, trusted);
       return held.isEmpty()
-              && verify(entry, trusted.orElse(entry.sparseDigest), bytes -> {}) == Recheck.RIGHT
+              && verify(entry, trusted.orElse(entry.sparseDigest), Optional.empty())
+                  == Recheck.RIGHT
           ? contents.holdVerified(digest, true, trusted)
           : held;
     }

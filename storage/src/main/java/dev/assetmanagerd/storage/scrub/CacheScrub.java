@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,15 +79,10 @@ public record CacheScrub(
   }
 
   private void check(Sha256 digest) {
+    LongConsumer count = counters.bytes::add;
     Recheck found;
     try {
-      found =
-          cache.recheck(
-              digest,
-              bytes -> {
-                counters.bytes.add(bytes);
-                rate.accept(bytes);
-              });
+      found = cache.recheck(digest, Optional.of(count.andThen(rate)));
     } catch (IOException e) {
       log.warn("Cannot read {} in the cache: {}", digest, e.toString());
       return;

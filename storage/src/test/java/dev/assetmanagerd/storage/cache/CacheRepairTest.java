@@ -73,18 +73,22 @@ class CacheRepairTest {
   }
 
   @Test
-  void fileThatWasMisreadOnceIsReplaced() throws Exception {
+  void damageCountsOnceUntilItsFileHasBeenIntactAgain() throws Exception {
     byte[] content = content(12, MIB);
     try (CacheFixture fixture = new CacheFixture(temp, 4 * MIB)) {
       fixture.fill(content);
-      Path link = Files.createLink(temp.resolve("of a save"), fixture.file(content));
-      fixture.cache.reportDamage(FileVersion.of(link));
-      fixture.cache.reportDamage(FileVersion.of(link));
-
-      fixture.fill(content);
-
-      assertThat(Files.isSameFile(link, fixture.file(content))).isFalse();
+      FileVersion file = FileVersion.of(fixture.file(content));
+      fixture.cache.report(file, /* intact= */ false);
+      fixture.cache.report(file, /* intact= */ false);
       assertThat(fixture.cache.damagedFiles()).isEqualTo(1);
+      fixture.hold(content).close(); // it was only misread
+
+      FileTime time = Files.getLastModifiedTime(fixture.file(content));
+      rot(fixture.file(content), content);
+      Files.setLastModifiedTime(fixture.file(content), time);
+      fixture.cache.report(file, /* intact= */ false);
+
+      assertThat(fixture.cache.holdCached(digest(content), content.length)).isEmpty();
     }
   }
 

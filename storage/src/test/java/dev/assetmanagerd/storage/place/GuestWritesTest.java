@@ -183,7 +183,7 @@ class GuestWritesTest {
 
   private void assertUnchanged(BlobCache cache, Path blob) throws IOException {
     assertUnchanged(blob);
-    assertThat(cache.recheck(new Sha256(digest(content)), read -> {}))
+    assertThat(cache.recheck(new Sha256(digest(content)), Optional.empty()))
         .isEqualTo(BlobCache.Recheck.RIGHT);
   }
 

@@ -14,9 +14,7 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SingleUseVmFile;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.packing.PackThreads;
-import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.cache.LocalBlob;
-import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.place.DiffCopy;
 import io.grpc.StatusRuntimeException;
@@ -343,11 +341,6 @@ public record PendingSaveFile(
   }
 
   private boolean hasParentsBytes(Path file) throws IOException {
-    BlobCache cache = journal.durableSets().cache();
-    if (file.equals(path(Form.LINK))
-        && PendingSaveFiles.holds(() -> cache.isDamaged(FileVersion.of(file)))) {
-      return false;
-    }
     // The link beneath a diff may be from an earlier save than its parent.
     Optional<Checksum> expected =
         files

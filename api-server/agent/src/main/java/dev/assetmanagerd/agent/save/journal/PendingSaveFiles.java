@@ -195,29 +195,30 @@ public final class PendingSaveFiles {
   }
 
   boolean matches(Path file, Form form, Checksum expected) throws IOException {
-    // VMs get reflinks of these two forms.
+    // VMs get hard links or reflinks of these two forms, so both memory and drive must be right.
     boolean fromDrive =
         (form == Form.PLAIN || form == Form.LINK)
             && reservations.canClone()
             && !trusted.contains(file);
     boolean intact =
-        holds(
-            () ->
-                switch (expected.getKindCase()) {
-                  case SPARSE_CRC ->
-                      (fromDrive ? SparseCrc.onDrive(file) : SparseCrc.of(file))
-                          == expected.getSparseCrc();
-                  case SPARSE_DIGEST, SHA256 ->
-                      ContentDigests.matches(
-                          sink -> SparseReader.copyToCheck(file, fromDrive, sink),
-                          expected.getSha256(),
-                          expected.getSparseDigest());
-                  case KIND_NOT_SET -> Files.exists(file);
-                });
-    if (!intact) {
-      trusted.foundDamage(file);
+        holds(() -> reads(file, false, expected) && (!fromDrive || reads(file, true, expected)));
+    if (!intact || fromDrive || !reservations.canClone()) {
+      trusted.report(file, intact);
     }
     return intact;
+  }
+
+  private static boolean reads(Path file, boolean fromDrive, Checksum expected) throws IOException {
+    return switch (expected.getKindCase()) {
+      case SPARSE_CRC ->
+          (fromDrive ? SparseCrc.onDrive(file) : SparseCrc.of(file)) == expected.getSparseCrc();
+      case SPARSE_DIGEST, SHA256 ->
+          ContentDigests.matches(
+              sink -> SparseReader.copyToCheck(file, fromDrive, sink),
+              expected.getSha256(),
+              expected.getSparseDigest());
+      case KIND_NOT_SET -> Files.exists(file);
+    };
   }
 
   public interface Check {

@@ -3,7 +3,6 @@ package dev.assetmanagerd.agent.save.journal;
 import dev.assetmanagerd.packing.PackSizeThresholds;
 import dev.assetmanagerd.storage.cache.BlobCache;
 import dev.assetmanagerd.storage.file.FileVersion;
-import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -56,19 +55,22 @@ public final class VerifiedPendingFiles {
     return intact;
   }
 
-  /** Has all files read before their next use. Returns whether this one would have been spared. */
+  /** If a file is trusted, has all files read before their next use, and returns true. */
   boolean distrust(Path file) throws IOException {
     boolean trusted = contains(file);
-    versions.clear();
+    if (trusted) {
+      versions.clear();
+    }
     return trusted;
   }
 
-  /** Call this if a file has wrong bytes or cannot be read, because any other may share them. */
-  void foundDamage(Path file) throws IOException {
-    versions.clear();
-    var unused = PageCache.drop(file); // the drive may only have misread it
+  /** Call this with the result of verifying a file, because any other may share its damage. */
+  void report(Path file, boolean intact) throws IOException {
+    if (!intact) {
+      versions.clear();
+    }
     try {
-      cache.reportDamage(FileVersion.of(file));
+      cache.report(FileVersion.of(file), intact);
     } catch (NoSuchFileException e) {
       // A missing file says nothing about the drive.
     }

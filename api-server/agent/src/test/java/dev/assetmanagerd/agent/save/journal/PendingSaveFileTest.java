@@ -82,18 +82,6 @@ class PendingSaveFileTest extends JournalFixture {
   }
 
   @Test
-  void linkThatWasMisreadOnceIsNotUsedAgain() throws IOException {
-    acceptLinked(draft(0).setContent(durable()), journal.begin("s0", "s0"), durable());
-    Path link = file(0).path(Form.LINK);
-    file(0).files().trusted.foundDamage(link);
-
-    try (LocalBlob held = file(0).holdForVm()) {
-      assertThat(Files.isSameFile(held.path(), link)).isFalse();
-    }
-    assertResumes(0);
-  }
-
-  @Test
   void trustedFileThatCannotBePlacedIsReadByTheNextAttempt() throws IOException {
     acceptFull(0);
     file(0).files().trusted.add(file(0).path(Form.PLAIN));
