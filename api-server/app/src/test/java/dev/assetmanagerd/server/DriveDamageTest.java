@@ -10,6 +10,7 @@ import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.cache.CacheReservations;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.PageCache;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -17,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
@@ -113,9 +113,10 @@ class DriveDamageTest extends GuestFixture {
         .noneMatch(file -> file.endsWith(memory + ".plain"));
   }
 
-  @Test
-  void pageCacheDoesNotHideDamageOfAPendingSave() throws Exception {
-    bootWithSpareFile("hidden");
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void pageCacheDoesNotHideDamageOfAPendingSave(boolean afterRestart) throws Exception {
+    bootWithSpareFile("hidden-" + afterRestart);
     Path parent = cached(SetFiles.nameOf(assertStored()));
     cutOff(host);
     ok(call(host, "Save", name, guest.pause(home, true) + RELEASE));
@@ -124,6 +125,10 @@ class DriveDamageTest extends GuestFixture {
     assertThat(Files.readAllBytes(parent)).isNotEmpty(); // fills the page cache
     damageOnDrive(parent);
     findDamageElsewhere();
+    if (afterRestart) {
+      host.close();
+      host.start();
+    }
 
     resume("after");
   }
@@ -136,8 +141,8 @@ class DriveDamageTest extends GuestFixture {
     misread(cached(digest));
 
     if (afterRestart) {
+      host.cache().report(FileVersion.of(cached(digest)), /* intact= */ false);
       host.close();
-      Files.delete(host.directory.resolve("cache/index"));
       host.start();
       assertThat(host.cache().holdCached(digest, spare.length)).isEmpty();
     } else {
@@ -392,7 +397,7 @@ class DriveDamageTest extends GuestFixture {
     Sha256 memory = SetFiles.nameOf(assertStored());
     Runnable damage = damageOnce(cached(memory));
 
-    var unused = host.cache().recheck(memory, Optional.of(bytes -> damage.run()));
+    var unused = host.cache().recheck(memory, /* suspected= */ false, bytes -> damage.run());
 
     resume("again");
   }

@@ -347,7 +347,7 @@ public final class BlobCache implements AutoCloseable {
 
   /** Reads a file again. Returns false if it was damaged or unreadable, and is now deleted. */
   public boolean verify(Sha256 digest) throws IOException {
-    return recheck(digest, Optional.empty()) != Recheck.WRONG;
+    return recheck(digest, /* suspected= */ true, bytes -> {}) != Recheck.WRONG;
   }
 
   /** Checks a file before a VM uses it, unless it is large and was checked recently. */
@@ -367,7 +367,7 @@ public final class BlobCache implements AutoCloseable {
     contents.report(file, intact);
   }
 
-  /** Counts the damaged files since the start. When it rises, earlier verifications are void. */
+  /** Zero if this host has never found damage. When it rises, earlier verifications are void. */
   public int damagedFiles() {
     return contents.damagedFiles();
   }
@@ -398,14 +398,12 @@ public final class BlobCache implements AutoCloseable {
     GONE
   }
 
-  /**
-   * Verifies a file like {@link #verify}.
-   *
-   * @param scrub gets the number of bytes after each read, and may wait
-   */
-  public Recheck recheck(Sha256 digest, Optional<LongConsumer> scrub) throws IOException {
+  /** Verifies a file, and gives {@code pace} the number of bytes after each read. */
+  public Recheck recheck(Sha256 digest, boolean suspected, LongConsumer pace) throws IOException {
     CacheEntry entry = contents.peek(digest).orElse(null);
-    return entry == null ? Recheck.GONE : verifier.verify(entry, entry.sparseDigest, scrub);
+    return entry == null
+        ? Recheck.GONE
+        : verifier.verify(entry, entry.sparseDigest, suspected, pace);
   }
 
   /** Returns the counters since the cache was opened. */

@@ -4,6 +4,7 @@ import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.FileVersion;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -78,6 +79,7 @@ final class CacheContents {
     this.maxBytes = maxBytes;
     this.clock = clock;
     this.counters = counters;
+    this.damagedFiles = Files.exists(files.directory().resolve("damaged")) ? 1 : 0;
     load();
   }
 
@@ -201,6 +203,7 @@ final class CacheContents {
     synchronized (index) {
       try {
         index.delete(); // appended lines could be lost, and deleting also works on a full disk
+        Files.write(files.directory().resolve("damaged"), new byte[0]);
         writeIndex();
       } catch (IOException e) {
         log.warn("Cannot record damage in the index of the cache: {}", e.toString());

@@ -37,6 +37,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   ab/abcd…            verified blobs, mode 0444, or 0400 if they are secret
  *   blocks/             their block indexes, see {@link BlockIndexFiles}
+ *   damaged             an empty file, if this host has ever found damage
  *   ended/              the results of saves that an agent recovered from pending/
  *   partial/            files that are being fetched or deleted; the next start deletes them
  *   pending/            an agent's saves that are not uploaded yet, see {@link CacheReservations}

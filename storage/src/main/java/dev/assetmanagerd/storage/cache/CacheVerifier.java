@@ -31,21 +31,18 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
   /**
    * Verifies a file against {@code sparseDigest}, or against its SHA-256 if that is empty. A hard
    * link gets the pages in memory and a reflink the bytes on the drive, and either can be wrong
-   * alone.
-   *
-   * @param scrub if present, a file that is not in doubt is only read from the drive, at this pace
+   * alone. So both are read if the file is suspected, or is unverified because of damage.
    */
-  Recheck verify(CacheEntry entry, String sparseDigest, Optional<LongConsumer> scrub)
+  Recheck verify(CacheEntry entry, String sparseDigest, boolean suspected, LongConsumer pace)
       throws IOException {
-    ByteSink seen = ByteSink.counting(scrub.orElse(bytes -> {}));
     int damagedBefore;
     Recheck result;
     do { // damage that is found meanwhile may be in a block that was already read
       damagedBefore = contents.damagedFiles();
-      boolean onlyDrive = scrub.isPresent() && entry.verified && files.canClone();
-      result = read(entry, sparseDigest, onlyDrive, seen);
-      if (result == Recheck.RIGHT && files.canClone() && !onlyDrive) {
-        result = read(entry, sparseDigest, /* fromDrive= */ true, seen);
+      boolean both = files.canClone() && (suspected || (damagedBefore > 0 && !entry.verified));
+      result = both ? read(entry, sparseDigest, false, ByteSink.counting(pace)) : Recheck.RIGHT;
+      if (result == Recheck.RIGHT) {
+        result = read(entry, sparseDigest, files.canClone(), ByteSink.counting(pace));
       }
     } while (result == Recheck.RIGHT && contents.damagedFiles() != damagedBefore);
     return result;
@@ -105,7 +102,7 @@ record CacheVerifier(CacheFiles files, CacheContents contents) {
     synchronized (entry) {
       held = contents.holdVerified(digest, true, trusted);
       return held.isEmpty()
-              && verify(entry, trusted.orElse(entry.sparseDigest), Optional.empty())
+              && verify(entry, trusted.orElse(entry.sparseDigest), false, bytes -> {})
                   == Recheck.RIGHT
           ? contents.holdVerified(digest, true, trusted)
           : held;

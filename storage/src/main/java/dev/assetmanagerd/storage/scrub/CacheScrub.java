@@ -82,7 +82,7 @@ public record CacheScrub(
     LongConsumer count = counters.bytes::add;
     Recheck found;
     try {
-      found = cache.recheck(digest, Optional.of(count.andThen(rate)));
+      found = cache.recheck(digest, /* suspected= */ false, count.andThen(rate));
     } catch (IOException e) {
       log.warn("Cannot read {} in the cache: {}", digest, e.toString());
       return;

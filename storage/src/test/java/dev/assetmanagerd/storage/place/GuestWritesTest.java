@@ -183,7 +183,7 @@ class GuestWritesTest {
 
   private void assertUnchanged(BlobCache cache, Path blob) throws IOException {
     assertUnchanged(blob);
-    assertThat(cache.recheck(new Sha256(digest(content)), Optional.empty()))
+    assertThat(cache.recheck(new Sha256(digest(content)), /* suspected= */ false, read -> {}))
         .isEqualTo(BlobCache.Recheck.RIGHT);
   }
 

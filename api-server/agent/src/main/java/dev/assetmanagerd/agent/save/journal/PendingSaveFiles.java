@@ -199,7 +199,7 @@ public final class PendingSaveFiles {
     boolean fromDrive =
         (form == Form.PLAIN || form == Form.LINK)
             && reservations.canClone()
-            && !trusted.contains(file);
+            && trusted.doubts(file);
     boolean intact =
         holds(() -> reads(file, false, expected) && (!fromDrive || reads(file, true, expected)));
     if (!intact || fromDrive || !reservations.canClone()) {

@@ -21,6 +21,7 @@ public final class VerifiedPendingFiles {
   private final PackSizeThresholds sizes;
   private final BlobCache cache;
   private final int damagedBefore;
+  private volatile boolean suspected;
 
   VerifiedPendingFiles(PackSizeThresholds sizes, BlobCache cache) {
     this.sizes = sizes;
@@ -38,6 +39,10 @@ public final class VerifiedPendingFiles {
     return known != null
         && PendingSaveFiles.holds(
             () -> known.equals(new Verified(FileVersion.of(file), cache.damagedFiles())));
+  }
+
+  boolean doubts(Path file) throws IOException {
+    return (suspected || cache.damagedFiles() > 0) && !contains(file);
   }
 
   /** Checks a file while a VM waits. A large one is read only if it is not trusted. */
@@ -59,6 +64,7 @@ public final class VerifiedPendingFiles {
   boolean distrust(Path file) throws IOException {
     boolean trusted = contains(file);
     if (trusted) {
+      suspected = true;
       versions.clear();
     }
     return trusted;
