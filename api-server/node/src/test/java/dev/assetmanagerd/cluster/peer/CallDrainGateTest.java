@@ -10,6 +10,7 @@ import dev.assetmanagerd.connect.RpcServer;
 import io.grpc.ManagedChannel;
 import io.grpc.ServerInterceptors;
 import io.grpc.netty.NettyChannelBuilder;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -24,7 +25,7 @@ class CallDrainGateTest {
     CompletableFuture<Boolean> starved = new CompletableFuture<>();
     ServerBuilder builder =
         Server.builder()
-            .http(new InetSocketAddress("127.0.0.1", 0))
+            .http(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
             .gracefulShutdownTimeout(Duration.ofMillis(1), Duration.ofMillis(1));
     RpcServer rpc =
         RpcServer.builder()
