@@ -209,15 +209,24 @@ final class RecoveryRecordMerge {
 
   /** Adds saves of another state, as older than those that the VM has. */
   static VmNote withSaves(VmNote state, VmNote source, Predicate<DeletedRecord> wanted) {
+    return withSaves(state, source, wanted, /* sameHistory= */ false);
+  }
+
+  /**
+   * @param sameHistory whether a save stays ahead of those that are older in its source. Otherwise
+   *     an old checkpoint would pass for the newest intact save
+   */
+  static VmNote withSaves(
+      VmNote state, VmNote source, Predicate<DeletedRecord> wanted, boolean sameHistory) {
     VmNote.Builder merged = state.toBuilder();
     Map<SetMember, DeletedRecord> members = RecoverableSaves.byMember(state);
     Map<SetMember, DeletedRecord> offered = RecoverableSaves.byMember(source);
     for (DeletedRecord save : Iterables.filter(source.getSavesList(), wanted::test)) {
-      int index = indexOf(state.getSavesList(), save);
+      int index = indexOf(merged.getSavesList(), save);
       if (index < 0) {
-        merged.addSaves(save);
+        merged.addSaves(sameHistory ? placeOf(save, source, merged) : merged.getSavesCount(), save);
         save.getMembersList().forEach(member -> members.computeIfAbsent(member, offered::get));
-      } else if (isCheckpoint(save) && !isCheckpoint(state.getSaves(index))) {
+      } else if (isCheckpoint(save) && !isCheckpoint(merged.getSaves(index))) {
         merged.getSavesBuilder(index).getSnapshotBuilder().setNote(save.getSnapshot().getNote());
       }
     }
@@ -225,6 +234,16 @@ final class RecoveryRecordMerge {
       renumber(merged.clearMembers().addAllMembers(members.values()));
     }
     return merged.build();
+  }
+
+  /** Before the first save that is older in the source, but never in place of the head. */
+  private static int placeOf(DeletedRecord save, VmNote source, VmNote.Builder merged) {
+    return source.getSavesList().stream()
+        .skip(indexOf(source.getSavesList(), save) + 1L)
+        .mapToInt(older -> indexOf(merged.getSavesList(), older))
+        .filter(index -> index > 0)
+        .min()
+        .orElse(merged.getSavesCount());
   }
 
   /** The registry orders saves by their numbers, and takes the highest one for the head. */

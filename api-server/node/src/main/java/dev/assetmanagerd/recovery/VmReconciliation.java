@@ -344,7 +344,10 @@ final class VmReconciliation {
     for (VmNote other : ofSameVm) {
       merged =
           RecoveryRecordMerge.withSaves(
-              merged, other, save -> !anyIntact || RecoverableSaves.isIntact(save));
+              merged,
+              other,
+              save -> !anyIntact || RecoverableSaves.isIntact(save),
+              /* sameHistory= */ true);
     }
     return merged;
   }

@@ -137,6 +137,24 @@ class RecoveryRecordMergeTest {
   }
 
   @Test
+  void fallbackStaysNewerThanAnOlderCheckpoint() {
+    VmNote checkpoint = saved(BASE, OURS, "checkpoint");
+    VmNote earlier = saved(checkpoint, OURS, "intact");
+    VmNote latest = saved(earlier, OURS, "damaged");
+
+    VmNote merged =
+        RecoveryRecordMerge.withSaves(
+            latest.toBuilder().addSaves(checkpoint.getSaves(0)).build(),
+            earlier.toBuilder().addSaves(checkpoint.getSaves(0)).addSaves(BASE.getSaves(0)).build(),
+            save -> true,
+            /* sameHistory= */ true);
+
+    assertThat(merged.getSavesList())
+        .extracting(save -> save.getAsset().getId() + " " + save.getSnapshot().getNumber())
+        .containsExactly("damaged 4", "intact 3", "checkpoint 2", "base 1");
+  }
+
+  @Test
   void largeStateIsSplitBySizeAtBothLevels() {
     VmNote.Builder large = BASE.toBuilder();
     IntStream.range(0, 100).forEach(i -> large.addSavesBuilder().setOwner("x".repeat(20_000) + i));
