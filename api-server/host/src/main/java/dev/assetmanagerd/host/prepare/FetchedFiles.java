@@ -161,7 +161,7 @@ final class FetchedFiles implements AutoCloseable {
 
   boolean areIntact() throws IOException {
     var held = Lists.transform(files, CompletableFuture::join);
-    return BlobsInUse.areIntact(held, /* fromDrive= */ true); // as a reflink has them
+    return BlobsInUse.areIntact(held, /* fromDrive= */ true); // reflinks use the drive
   }
 
   boolean isMovable(int number) {

@@ -60,7 +60,7 @@ public final class VerifiedPendingFiles {
     return intact;
   }
 
-  /** If a file is trusted, has all files read before their next use, and returns true. */
+  /** Returns whether a file was trusted. If so, no file of this save is trusted any longer. */
   boolean distrust(Path file) throws IOException {
     boolean trusted = contains(file);
     if (trusted) {
