@@ -111,7 +111,7 @@ public final class StoreIdentity {
   /** Throws for a wrong store, in which all blobs would seem lost. Needs no leader. */
   public void requireReadable() throws IOException {
     if (!verdict.mayRead()) {
-      require(publish(examine(false)));
+      require(publish(examine(false, NEW_MARKER_RETRIES)));
     }
   }
 
@@ -145,35 +145,31 @@ public final class StoreIdentity {
   /** Examines the store now, and returns the {@link #mismatch}. Blocks. */
   @CanIgnoreReturnValue
   public Optional<String> check() throws IOException {
-    Verdict now = examine(false);
+    Verdict now = examine(false, NEW_MARKER_RETRIES);
     if (now.stage() != Stage.CONFIRMED) {
       registry.awaitLinearizable();
-      now = examine(true);
-    }
-    for (int i = 0; i < NEW_MARKER_RETRIES && lacksNewMarker(now) && Await.pause(INTERVAL); i++) {
-      now = examine(true);
+      now = examine(true, NEW_MARKER_RETRIES);
     }
     return publish(now);
   }
 
-  private boolean lacksNewMarker(Verdict now) {
-    Verdict last = verdict;
-    return now.mismatch().isPresent() && last.isAccepted() && !last.markers().equals(now.markers());
-  }
-
-  private Verdict examine(boolean caughtUp) throws IOException {
+  private Verdict examine(boolean caughtUp, int retries) throws IOException {
     ExpectedStore expected = registry.readLocal(ExpectedStore::of);
+    // Read before the store, because another thread may accept a marker that this one just misses.
     Verdict last = verdict;
     if (last.isAccepted() && expected.markers().isEmpty()) {
       // A store that was accepted by its blobs does not become another one by losing some.
       return new Verdict(Stage.CONFIRMED, List.of(), Optional.empty());
     }
+    Optional<String> mismatch = expected.mismatch(store);
+    boolean newMarker = last.isAccepted() && !last.markers().equals(expected.markers());
+    if (mismatch.isPresent() && newMarker && retries > 0 && Await.pause(INTERVAL)) {
+      return examine(true, retries - 1);
+    }
     boolean confirmed =
         last.stage() == Stage.CONFIRMED || caughtUp || !expected.markers().isEmpty();
     return new Verdict(
-        confirmed ? Stage.CONFIRMED : Stage.PROVISIONAL,
-        expected.markers(),
-        expected.mismatch(store));
+        confirmed ? Stage.CONFIRMED : Stage.PROVISIONAL, expected.markers(), mismatch);
   }
 
   @CanIgnoreReturnValue

@@ -22,16 +22,21 @@ import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.revocation.v1.Revocation;
 import dev.assetmanagerd.revocation.v1.Revocations;
 import dev.assetmanagerd.revocation.v1.RevokeRequest;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.SharedDirectoryBlobStore;
+import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import dev.assetmanagerd.vm.v1.Erasure;
 import dev.assetmanagerd.vm.v1.GetErasureResponse;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -91,6 +96,34 @@ class StoreRightsTest {
     live(level, history);
 
     assertThat(answers()).isEqualTo(answers.replaceAll(" +", " "));
+  }
+
+  @Test
+  void checkThatAnotherOvertakesWhileTheFirstMarkerIsWrittenAllowsWrites() throws IOException {
+    live(11, "start");
+    Queue<ThrowingCallable> meanwhile = new ArrayDeque<>();
+    StoreMetadataFiles slowFiles = answeringAfter(meanwhile);
+    var slowStore =
+        (BlobStore)
+            Proxy.newProxyInstance(
+                BlobStore.class.getClassLoader(),
+                new Class<?>[] {BlobStore.class},
+                (proxy, onlyFiles, none) -> slowFiles);
+    var identity = new StoreIdentity(processes.get(0).node.registry(), slowStore, List::of);
+    identity.requireWritable();
+    take("look");
+    String marker = markers().owner().orElseThrow();
+    markers().delete("");
+
+    meanwhile.add(
+        () -> {
+          markers().put(marker, "this cluster", "");
+          identity.requireWritable();
+        });
+
+    assertThat(catchThrowable(identity::requireWritable)).isNull();
+    assertThat(meanwhile).isEmpty();
+    assertThat(identity.mismatch()).isEmpty();
   }
 
   @Test
@@ -300,6 +333,21 @@ class StoreRightsTest {
       }
       default -> throw new AssertionError(step);
     }
+  }
+
+  /** The store's files. The next of the events happens while an answer is on its way. */
+  private StoreMetadataFiles answeringAfter(Queue<ThrowingCallable> events) {
+    return (StoreMetadataFiles)
+        Proxy.newProxyInstance(
+            StoreMetadataFiles.class.getClassLoader(),
+            new Class<?>[] {StoreMetadataFiles.class},
+            (proxy, method, arguments) -> {
+              Object answer = method.invoke(store.files(), arguments);
+              if (!events.isEmpty()) {
+                events.remove().call();
+              }
+              return answer;
+            });
   }
 
   private void crashAfterMerge() throws IOException {
