@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -240,10 +241,14 @@ class WatchTest {
     return List.of(index, response.getPosition(), response.getChanges(0).getPosition());
   }
 
-  private String acquire() throws Exception {
-    return node.call(ASSETS + "AcquireAsset", "{\"asset_id\":\"kept\",\"acquired_by\":\"vm\"}")
-        .headers()
-        .firstValue(INDEX)
+  /** Tries again, because a long pause of this JVM makes the leader step down. */
+  private String acquire() {
+    String request = "{\"asset_id\":\"kept\",\"acquired_by\":\"vm\"}";
+    return await()
+        .pollDelay(Duration.ZERO)
+        .until(
+            () -> node.call(ASSETS + "AcquireAsset", request).headers().firstValue(INDEX),
+            Optional::isPresent)
         .orElseThrow();
   }
 
