@@ -124,7 +124,8 @@ final class RecoverableSaves {
   }
 
   /** If all saves of a VM are damaged, adds the newest replaced save that the store still has. */
-  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records) throws IOException {
+  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records, List<VmNote> states)
+      throws IOException {
     if (state.getSavesCount() == 0
         || checked(state).getSavesList().stream().anyMatch(RecoverableSaves::isIntact)) {
       return state;
@@ -138,7 +139,7 @@ final class RecoverableSaves {
                 .filter(RecoverableSaves::isIntact)
                 .max(Comparator.comparingLong(save -> save.getSnapshot().getNumber()));
         if (newest.isPresent()) {
-          return RecoveryRecordMerge.withSaves(state, replaced, newest.get()::equals);
+          return RecoveryRecordMerge.withFallbacks(state, replaced, newest.get()::equals, states);
         }
       }
     }

@@ -11,8 +11,10 @@ import dev.assetmanagerd.registry.model.VmVersionVector;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -22,6 +24,11 @@ import java.util.stream.Stream;
  * one continues, and it keeps every save of the other that it has never seen. Does no I/O.
  */
 final class RecoveryRecordMerge {
+  /** Orders the saves of one history. Those from below format level 9 have no origin. */
+  private static final Comparator<DeletedRecord> OLDEST_FIRST =
+      Comparator.<DeletedRecord>comparingLong(save -> save.getSnapshot().getOrigin().getSequence())
+          .thenComparingLong(save -> save.getSnapshot().getNumber());
+
   private RecoveryRecordMerge() {}
 
   /**
@@ -209,22 +216,48 @@ final class RecoveryRecordMerge {
 
   /** Adds saves of another state, as older than those that the VM has. */
   static VmNote withSaves(VmNote state, VmNote source, Predicate<DeletedRecord> wanted) {
-    return withSaves(state, source, wanted, /* sameHistory= */ false);
+    return withSaves(state, source, wanted, (listed, added) -> true);
   }
 
   /**
-   * @param sameHistory whether a save stays ahead of those that are older in its source. Otherwise
-   *     an old checkpoint would pass for the newest intact save
+   * Adds saves to which a damaged VM can fall back, each right behind those that descend from it.
+   * In any other place, an older save, or one of another history, would pass for the newest intact
+   * one.
+   *
+   * @param states all known states of the VM, whose ancestry tells the histories apart
    */
-  static VmNote withSaves(
-      VmNote state, VmNote source, Predicate<DeletedRecord> wanted, boolean sameHistory) {
+  static VmNote withFallbacks(
+      VmNote state, VmNote source, Predicate<DeletedRecord> wanted, List<VmNote> states) {
+    return withSaves(
+        state,
+        source,
+        wanted,
+        (listed, added) ->
+            OLDEST_FIRST.compare(listed, added) > 0
+                && states.stream()
+                    .filter(known -> indexOf(known.getSavesList(), listed) >= 0)
+                    .anyMatch(known -> hasSeen(known, added, source)));
+  }
+
+  /**
+   * @param staysAhead whether a listed save stays ahead of an added one. The head always does
+   */
+  private static VmNote withSaves(
+      VmNote state,
+      VmNote source,
+      Predicate<DeletedRecord> wanted,
+      BiPredicate<DeletedRecord, DeletedRecord> staysAhead) {
     VmNote.Builder merged = state.toBuilder();
     Map<SetMember, DeletedRecord> members = RecoverableSaves.byMember(state);
     Map<SetMember, DeletedRecord> offered = RecoverableSaves.byMember(source);
     for (DeletedRecord save : Iterables.filter(source.getSavesList(), wanted::test)) {
       int index = indexOf(merged.getSavesList(), save);
       if (index < 0) {
-        merged.addSaves(sameHistory ? placeOf(save, source, merged) : merged.getSavesCount(), save);
+        int place = merged.getSavesCount();
+        while (place > 1 && !staysAhead.test(merged.getSaves(place - 1), save)) {
+          place--;
+        }
+        merged.addSaves(place, save);
         save.getMembersList().forEach(member -> members.computeIfAbsent(member, offered::get));
       } else if (isCheckpoint(save) && !isCheckpoint(merged.getSaves(index))) {
         merged.getSavesBuilder(index).getSnapshotBuilder().setNote(save.getSnapshot().getNote());
@@ -234,16 +267,6 @@ final class RecoveryRecordMerge {
       renumber(merged.clearMembers().addAllMembers(members.values()));
     }
     return merged.build();
-  }
-
-  /** Before the first save that is older in the source, but never in place of the head. */
-  private static int placeOf(DeletedRecord save, VmNote source, VmNote.Builder merged) {
-    return source.getSavesList().stream()
-        .skip(indexOf(source.getSavesList(), save) + 1L)
-        .mapToInt(older -> indexOf(merged.getSavesList(), older))
-        .filter(index -> index > 0)
-        .min()
-        .orElse(merged.getSavesCount());
   }
 
   /** The registry orders saves by their numbers, and takes the highest one for the head. */

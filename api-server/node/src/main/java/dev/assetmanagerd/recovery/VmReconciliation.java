@@ -251,7 +251,8 @@ final class VmReconciliation {
             .orElseThrow();
     boolean advanced = !ours.equals(Optional.of(newest));
     saves.consultListing(newest);
-    VmNote complete = saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records);
+    VmNote complete =
+        saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records, states);
     VmNote merged = released(saves.withIntactCheckpoints(complete), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
@@ -343,11 +344,8 @@ final class VmReconciliation {
             .anyMatch(RecoverableSaves::isIntact);
     for (VmNote other : ofSameVm) {
       merged =
-          RecoveryRecordMerge.withSaves(
-              merged,
-              other,
-              save -> !anyIntact || RecoverableSaves.isIntact(save),
-              /* sameHistory= */ true);
+          RecoveryRecordMerge.withFallbacks(
+              merged, other, save -> !anyIntact || RecoverableSaves.isIntact(save), states);
     }
     return merged;
   }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Collections2;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.log.v1.Command;
@@ -13,7 +14,10 @@ import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RecoveryRecordMergeTest {
   private static final long OURS = 1;
@@ -136,22 +140,45 @@ class RecoveryRecordMergeTest {
         .isEqualTo("[b, late] diverged");
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {0, OURS})
+  void fallbacksAreListedNewestFirstInWhateverOrderTheyAreFound(long epoch) {
+    VmNote checkpoint = saved(VmNote.getDefaultInstance(), epoch, "checkpoint");
+    VmNote old = saved(checkpoint, epoch, "old");
+    VmNote intact = saved(old, epoch, "intact");
+    VmNote latest =
+        saved(intact, epoch, "damaged").toBuilder().addSaves(checkpoint.getSaves(0)).build();
+
+    assertThat(listsWithFallbacks(latest, List.of(latest, old, intact)))
+        .containsOnly(List.of("damaged", "intact", "old", "checkpoint"));
+  }
+
   @Test
-  void fallbackStaysNewerThanAnOlderCheckpoint() {
-    VmNote checkpoint = saved(BASE, OURS, "checkpoint");
-    VmNote earlier = saved(checkpoint, OURS, "intact");
-    VmNote latest = saved(earlier, OURS, "damaged");
+  void fallbacksOfADivergedVmStayInTheirOwnHistories() {
+    VmNote ourFirst = saved(BASE, OURS, "our 1");
+    VmNote ours = saved(ourFirst, OURS, "our 2");
+    VmNote theirFirst = saved(BASE, THEIRS, "their 1");
+    VmNote theirSecond = saved(theirFirst, THEIRS, "their 2");
+    VmNote theirs = saved(theirSecond, THEIRS, "their 3");
 
-    VmNote merged =
-        RecoveryRecordMerge.withSaves(
-            latest.toBuilder().addSaves(checkpoint.getSaves(0)).build(),
-            earlier.toBuilder().addSaves(checkpoint.getSaves(0)).addSaves(BASE.getSaves(0)).build(),
-            save -> true,
-            /* sameHistory= */ true);
+    assertThat(
+            listsWithFallbacks(
+                RecoveryRecordMerge.merge(ours, theirs, false),
+                List.of(ours, ourFirst, theirs, theirFirst, theirSecond)))
+        .containsOnly(List.of("our 2", "our 1", "their 3", "their 2", "their 1"));
+  }
 
-    assertThat(merged.getSavesList())
-        .extracting(save -> save.getAsset().getId() + " " + save.getSnapshot().getNumber())
-        .containsExactly("damaged 4", "intact 3", "checkpoint 2", "base 1");
+  /** The ids of the saves after all fallbacks were added, for each order of the states. */
+  private static Stream<List<String>> listsWithFallbacks(VmNote state, List<VmNote> states) {
+    return Collections2.permutations(states).stream()
+        .map(
+            order -> {
+              VmNote merged = state;
+              for (VmNote other : order) {
+                merged = RecoveryRecordMerge.withFallbacks(merged, other, save -> true, order);
+              }
+              return merged.getSavesList().stream().map(save -> save.getAsset().getId()).toList();
+            });
   }
 
   @Test
