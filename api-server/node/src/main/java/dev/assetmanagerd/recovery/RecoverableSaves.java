@@ -124,8 +124,7 @@ final class RecoverableSaves {
   }
 
   /** If all saves of a VM are damaged, adds the newest replaced save that the store still has. */
-  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records, List<VmNote> states)
-      throws IOException {
+  VmNote withReplacedIfNoneIntact(VmNote state, List<VmNote> records) throws IOException {
     if (state.getSavesCount() == 0
         || checked(state).getSavesList().stream().anyMatch(RecoverableSaves::isIntact)) {
       return state;
@@ -139,7 +138,7 @@ final class RecoverableSaves {
                 .filter(RecoverableSaves::isIntact)
                 .max(Comparator.comparingLong(save -> save.getSnapshot().getNumber()));
         if (newest.isPresent()) {
-          return RecoveryRecordMerge.withFallbacks(state, replaced, newest.get()::equals, states);
+          return RecoveryRecordMerge.withFallbacks(state, replaced, newest.get()::equals);
         }
       }
     }
@@ -149,7 +148,8 @@ final class RecoverableSaves {
   /**
    * The second history of a diverged VM ends in a checkpoint. If that is damaged, the intact save
    * before it becomes a checkpoint too, or retention would delete all that is left of the history.
-   * So do the damaged saves in between, whose blobs may still arrive.
+   * So do the damaged saves in between, whose blobs may still arrive. If the head is damaged,
+   * fallbacks of both histories may be mixed, so all saves become checkpoints.
    */
   VmNote withIntactCheckpoints(VmNote state) throws IOException {
     if (!state.getRecord().getDiverged()) {
@@ -157,11 +157,12 @@ final class RecoverableSaves {
     }
     VmNote.Builder changed = state.toBuilder();
     List<DeletedRecord> saves = checked(state).getSavesList();
+    boolean all = !saves.isEmpty() && !isIntact(saves.get(0));
     boolean needed = false;
     for (int i = 1; i < saves.size(); i++) {
       DeletedRecord save = saves.get(i);
       boolean named = RecoveryRecordMerge.isCheckpoint(save);
-      if (needed && !named) {
+      if ((all || needed) && !named) {
         String name =
             isIntact(save)
                 ? "intact " + Instant.ofEpochSecond(save.getAsset().getCreatedAt())

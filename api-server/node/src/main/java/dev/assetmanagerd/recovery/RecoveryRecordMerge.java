@@ -216,47 +216,34 @@ final class RecoveryRecordMerge {
 
   /** Adds saves of another state, as older than those that the VM has. */
   static VmNote withSaves(VmNote state, VmNote source, Predicate<DeletedRecord> wanted) {
-    return withSaves(state, source, wanted, (listed, added) -> true);
+    return withSaves(state, source, wanted, (added, listed) -> false);
   }
 
-  /**
-   * Adds saves to which a damaged VM can fall back, each right behind those that descend from it.
-   * In any other place, an older save, or one of another history, would pass for the newest intact
-   * one.
-   *
-   * @param states all known states of the VM, whose ancestry tells the histories apart
-   */
-  static VmNote withFallbacks(
-      VmNote state, VmNote source, Predicate<DeletedRecord> wanted, List<VmNote> states) {
+  /** Adds saves to which a damaged VM can fall back, each ahead of the older ones. */
+  static VmNote withFallbacks(VmNote state, VmNote source, Predicate<DeletedRecord> wanted) {
     return withSaves(
-        state,
-        source,
-        wanted,
-        (listed, added) ->
-            OLDEST_FIRST.compare(listed, added) > 0
-                && states.stream()
-                    .filter(known -> indexOf(known.getSavesList(), listed) >= 0)
-                    .anyMatch(known -> hasSeen(known, added, source)));
+        state, source, wanted, (added, listed) -> OLDEST_FIRST.compare(added, listed) > 0);
   }
 
   /**
-   * @param staysAhead whether a listed save stays ahead of an added one. The head always does
+   * @param goesAhead whether an added save goes ahead of a listed one, other than the head
    */
   private static VmNote withSaves(
       VmNote state,
       VmNote source,
       Predicate<DeletedRecord> wanted,
-      BiPredicate<DeletedRecord, DeletedRecord> staysAhead) {
+      BiPredicate<DeletedRecord, DeletedRecord> goesAhead) {
     VmNote.Builder merged = state.toBuilder();
     Map<SetMember, DeletedRecord> members = RecoverableSaves.byMember(state);
     Map<SetMember, DeletedRecord> offered = RecoverableSaves.byMember(source);
     for (DeletedRecord save : Iterables.filter(source.getSavesList(), wanted::test)) {
       int index = indexOf(merged.getSavesList(), save);
       if (index < 0) {
-        int place = merged.getSavesCount();
-        while (place > 1 && !staysAhead.test(merged.getSaves(place - 1), save)) {
-          place--;
-        }
+        int place =
+            IntStream.range(1, merged.getSavesCount())
+                .filter(listed -> goesAhead.test(save, merged.getSaves(listed)))
+                .findFirst()
+                .orElse(merged.getSavesCount());
         merged.addSaves(place, save);
         save.getMembersList().forEach(member -> members.computeIfAbsent(member, offered::get));
       } else if (isCheckpoint(save) && !isCheckpoint(merged.getSaves(index))) {

@@ -251,8 +251,7 @@ final class VmReconciliation {
             .orElseThrow();
     boolean advanced = !ours.equals(Optional.of(newest));
     saves.consultListing(newest);
-    VmNote complete =
-        saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records, states);
+    VmNote complete = saves.withReplacedIfNoneIntact(withFallbacks(newest, states), records);
     VmNote merged = released(saves.withIntactCheckpoints(complete), ours);
     VmNote state = saves.checked(merged);
     if (!options.dryRun() && !ours.equals(Optional.of(state))) {
@@ -345,7 +344,7 @@ final class VmReconciliation {
     for (VmNote other : ofSameVm) {
       merged =
           RecoveryRecordMerge.withFallbacks(
-              merged, other, save -> !anyIntact || RecoverableSaves.isIntact(save), states);
+              merged, other, save -> !anyIntact || RecoverableSaves.isIntact(save));
     }
     return merged;
   }

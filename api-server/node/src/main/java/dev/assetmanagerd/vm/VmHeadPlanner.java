@@ -277,13 +277,17 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
       String text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
       head.setCheckpoint(keep("the former head", former, text, warnings));
       // Nobody can go back to a damaged head, and retention would soon delete the saves before it.
+      // A checkpoint is no substitute for them, because it may be from another history.
       String intact =
-          snapshots.kept(name).stream().filter(this::isIntact).findFirst().orElse(former);
+          snapshots.kept(name).stream()
+              .filter(id -> isIntact(id) && (id.equals(former) || checkpointOf(id).isEmpty()))
+              .findFirst()
+              .orElse(former);
       if (!List.of(former, source.id()).contains(intact)
           && vms.view().has(FormatFeature.VM_IDENTITY)) {
         head.setIntactSave(intact)
             .setIntactCheckpoint(
-                keep("the newest intact save", intact, "intact " + text, warnings));
+                keep("the newest intact save without a name", intact, "intact " + text, warnings));
       }
     }
     CreateSetRequest.Builder set =
@@ -302,9 +306,13 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
     return vms.view().asset(save).orElseThrow().getStatus() != AssetStatus.ASSET_STATUS_ERROR;
   }
 
+  private String checkpointOf(String save) {
+    return vms.view().snapshots().find(save).orElseThrow().getNote().getCheckpoint();
+  }
+
   /** Returns the checkpoint name under which a save stays, and adds the warning that says so. */
   private String keep(String what, String save, String newName, List<Warning> warnings) {
-    String own = vms.view().snapshots().find(save).orElseThrow().getNote().getCheckpoint();
+    String own = checkpointOf(save);
     String name = own.isEmpty() ? newName : own;
     warnings.add(
         WarningReason.CHECKPOINT_KEPT.of(

@@ -153,21 +153,6 @@ class RecoveryRecordMergeTest {
         .containsOnly(List.of("damaged", "intact", "old", "checkpoint"));
   }
 
-  @Test
-  void fallbacksOfADivergedVmStayInTheirOwnHistories() {
-    VmNote ourFirst = saved(BASE, OURS, "our 1");
-    VmNote ours = saved(ourFirst, OURS, "our 2");
-    VmNote theirFirst = saved(BASE, THEIRS, "their 1");
-    VmNote theirSecond = saved(theirFirst, THEIRS, "their 2");
-    VmNote theirs = saved(theirSecond, THEIRS, "their 3");
-
-    assertThat(
-            listsWithFallbacks(
-                RecoveryRecordMerge.merge(ours, theirs, false),
-                List.of(ours, ourFirst, theirs, theirFirst, theirSecond)))
-        .containsOnly(List.of("our 2", "our 1", "their 3", "their 2", "their 1"));
-  }
-
   /** The ids of the saves after all fallbacks were added, for each order of the states. */
   private static Stream<List<String>> listsWithFallbacks(VmNote state, List<VmNote> states) {
     return Collections2.permutations(states).stream()
@@ -175,7 +160,7 @@ class RecoveryRecordMergeTest {
             order -> {
               VmNote merged = state;
               for (VmNote other : order) {
-                merged = RecoveryRecordMerge.withFallbacks(merged, other, save -> true, order);
+                merged = RecoveryRecordMerge.withFallbacks(merged, other, save -> true);
               }
               return merged.getSavesList().stream().map(save -> save.getAsset().getId()).toList();
             });

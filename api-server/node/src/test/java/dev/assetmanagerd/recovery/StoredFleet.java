@@ -153,7 +153,7 @@ final class StoredFleet implements AutoCloseable {
                 .build());
   }
 
-  private VmNote.Builder record(String name) {
+  VmNote.Builder record(String name) {
     VmNote.Builder vm = VmNote.newBuilder().setName(name).setSequence(2);
     vm.getRecordBuilder()
         .setRevision(2)
@@ -165,7 +165,7 @@ final class StoredFleet implements AutoCloseable {
     return vm;
   }
 
-  private static String uid(VmNote.Builder vm) {
+  static String uid(VmNote.Builder vm) {
     return VmRows.uid(vm.getName(), vm.getRecord());
   }
 
@@ -184,8 +184,11 @@ final class StoredFleet implements AutoCloseable {
     vm.addSaves(save).addAllMembers(files);
   }
 
-  private DeletedRecord.Builder blob(VmNote.Builder writer, String id, AssetType type) {
-    byte[] bytes = id.getBytes(StandardCharsets.UTF_8);
+  DeletedRecord.Builder blob(VmNote.Builder writer, String id, AssetType type) {
+    return blob(writer, id, type, id.getBytes(StandardCharsets.UTF_8));
+  }
+
+  DeletedRecord.Builder blob(VmNote.Builder writer, String id, AssetType type, byte[] bytes) {
     String checksum = ServiceFixture.sha256(bytes);
     String location = new Sha256(checksum).location() + ".100000001";
     node.plant(location, bytes);
@@ -204,7 +207,7 @@ final class StoredFleet implements AutoCloseable {
   }
 
   @CanIgnoreReturnValue
-  private VmNote put(VmNote.Builder vm) throws IOException {
+  VmNote put(VmNote.Builder vm) throws IOException {
     new RecoveryRecordFiles(node.blobs.files()).put(vm.build());
     return vm.build();
   }
