@@ -146,32 +146,34 @@ final class RecoverableSaves {
   }
 
   /**
-   * The second history of a diverged VM ends in a checkpoint. If that is damaged, the intact save
-   * before it becomes a checkpoint too, or retention would delete all that is left of the history.
-   * So do the damaged saves in between, whose blobs may still arrive. If the head is damaged,
-   * fallbacks of both histories may be mixed, so all saves become checkpoints.
+   * If a diverged VM has a damaged save, all its saves become checkpoints. Any of them may be all
+   * that is left of a history, and the blobs of the damaged ones may still arrive.
    */
   VmNote withIntactCheckpoints(VmNote state) throws IOException {
-    if (!state.getRecord().getDiverged()) {
+    if (!state.getRecord().getDiverged() || !needsFallbacks(state)) {
       return state;
     }
     VmNote.Builder changed = state.toBuilder();
     List<DeletedRecord> saves = checked(state).getSavesList();
-    boolean all = !saves.isEmpty() && !isIntact(saves.get(0));
-    boolean needed = false;
     for (int i = 1; i < saves.size(); i++) {
       DeletedRecord save = saves.get(i);
-      boolean named = RecoveryRecordMerge.isCheckpoint(save);
-      if ((all || needed) && !named) {
+      if (!RecoveryRecordMerge.isCheckpoint(save)) {
         String name =
             isIntact(save)
                 ? "intact " + Instant.ofEpochSecond(save.getAsset().getCreatedAt())
                 : "damaged " + save.getSnapshot().getNumber();
         changed.getSavesBuilder(i).getSnapshotBuilder().getNoteBuilder().setCheckpoint(name);
       }
-      needed = !isIntact(save) && (needed || named);
     }
     return changed.build();
+  }
+
+  /** Whether the latest save of a history may be damaged. */
+  boolean needsFallbacks(VmNote state) throws IOException {
+    VmNote checked = checked(state);
+    return state.getRecord().getDiverged()
+        ? !checked.getSavesList().stream().allMatch(RecoverableSaves::isIntact)
+        : hasDamagedHead(checked);
   }
 
   /** Also sets the backend, because the store may be a copy of another kind. */

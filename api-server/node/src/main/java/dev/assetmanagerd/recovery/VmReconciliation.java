@@ -314,8 +314,8 @@ final class VmReconciliation {
   }
 
   /**
-   * If the head is damaged, keeps the intact saves of the other states. If there are none, it keeps
-   * all, because their blobs may still arrive.
+   * If a history ends in a damaged save, keeps the intact saves of the other states. If there are
+   * none, it keeps all, because their blobs may still arrive.
    */
   private VmNote withFallbacks(VmNote newest, List<VmNote> states) throws IOException {
     VmNote merged = newest;
@@ -328,7 +328,7 @@ final class VmReconciliation {
         merged = RecoveryRecordMerge.withSaves(merged, other, save -> true);
       }
     }
-    if (!RecoverableSaves.hasDamagedHead(saves.checked(merged))) {
+    if (!saves.needsFallbacks(merged)) {
       return merged;
     }
     List<VmNote> ofSameVm = new ArrayList<>();

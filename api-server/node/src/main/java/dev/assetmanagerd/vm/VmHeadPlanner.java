@@ -276,18 +276,8 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
     } else {
       String text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
       head.setCheckpoint(keep("the former head", former, text, warnings));
-      // Nobody can go back to a damaged head, and retention would soon delete the saves before it.
-      // A checkpoint is no substitute for them, because it may be from another history.
-      String intact =
-          snapshots.kept(name).stream()
-              .filter(id -> isIntact(id) && (id.equals(former) || checkpointOf(id).isEmpty()))
-              .findFirst()
-              .orElse(former);
-      if (!List.of(former, source.id()).contains(intact)
-          && vms.view().has(FormatFeature.VM_IDENTITY)) {
-        head.setIntactSave(intact)
-            .setIntactCheckpoint(
-                keep("the newest intact save without a name", intact, "intact " + text, warnings));
+      if (!isIntact(former) && vms.view().has(FormatFeature.VM_IDENTITY)) {
+        keepIntactSaves(name, source, "intact " + text, head, warnings);
       }
     }
     CreateSetRequest.Builder set =
@@ -300,6 +290,26 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
             edit.getRequiresMap(), key -> resumes || !HostProperties.OF_MEMORY.contains(key)));
     return new Plan(
         set.addAncestors(snapshots.names(former).get(1)).build(), head.build(), warnings);
+  }
+
+  /**
+   * Nobody can go back to a damaged head, and retention would soon delete the saves before it. They
+   * all stay, because a recovery may have mixed two histories, and their order does not show that.
+   */
+  private void keepIntactSaves(
+      String name, Source chosen, String checkpoint, NewHead.Builder head, List<Warning> warnings) {
+    List<String> intact =
+        vms.view().snapshots().kept(name).stream()
+            .filter(id -> isIntact(id) && checkpointOf(id).isEmpty() && !id.equals(chosen.id()))
+            .limit(vms.view().has(FormatFeature.ALL_INTACT_SAVES) ? Long.MAX_VALUE : 1)
+            .toList();
+    if (!intact.isEmpty()) {
+      String what =
+          intact.size() == 1 ? "an intact save" : "each of " + intact.size() + " intact saves";
+      head.setIntactSave(intact.get(0))
+          .addAllMoreIntactSaves(intact.subList(1, intact.size()))
+          .setIntactCheckpoint(keep(what, intact.get(0), checkpoint, warnings));
+    }
   }
 
   private boolean isIntact(String save) {

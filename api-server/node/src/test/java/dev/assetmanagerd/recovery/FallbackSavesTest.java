@@ -35,14 +35,17 @@ class FallbackSavesTest {
       delimiter = '|',
       textBlock =
           """
-          a3 a1!, a4? a1!             | a3
-          a2 a1!; a3 a1!, a4? a1!     | a3
-          a2? a1!; a4? a3             | a3
-          a2 a1!; b5? a1!, c3 a1!     | a2 c3
-          b3 a1!; b6? a1! c5!         | b3
-          b3; b6? c5! a1!             | b3
-          b4, b8? a1!; c3, c7? a1!    | b4 c3
-          b5 b4, b8? a1!, c3, c7? a1! | b5 c3
+          a3 a1!, a4? a1!                   | a3
+          a2 a1!; a3 a1!, a4? a1!           | a3
+          a2? a1!; a4? a3                   | a3
+          a2 a1!; b5? a1!, c3 a1!           | a2 c3
+          b3 a1!; b6? a1! c5!               | b3
+          b3; b6? c5! a1!                   | b3
+          b4, b8? a1!; c3, c7? a1!          | b4 c3
+          b5 b4, b8? a1!, c3, c7? a1!       | b5 c3
+          b4 b3 a1! c7! c6; b9? b8? a1! c7! | b4
+          c6 c5 a1!; b9? b4 a1! c7!         | b4
+          c3 a1!; b4 a1!, b8? b7? a1!       | b4 c3
           """)
   void newestIntactSaveOfEachHistoryBecomesACheckpoint(
       String recoveries, String kept, @TempDir Path directory) throws IOException {

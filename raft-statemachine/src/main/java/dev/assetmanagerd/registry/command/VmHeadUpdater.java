@@ -16,8 +16,10 @@ import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import dev.assetmanagerd.vm.v1.ReportedSave;
 import dev.assetmanagerd.vm.v1.VmOptions;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Updates a VM's record when a new save is registered as its head. */
@@ -148,9 +150,11 @@ record VmHeadUpdater(Transaction tx) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
       SaveRows saves = vms.snapshots();
       saves.newest(name).ifPresent(id -> nameIfUnnamed(saves, id, head.getCheckpoint()));
-      if (saves.kept(name).contains(head.getIntactSave())) {
-        nameIfUnnamed(saves, head.getIntactSave(), head.getIntactCheckpoint());
-      }
+      Set<String> intact = new HashSet<>(head.getMoreIntactSavesList());
+      intact.add(head.getIntactSave());
+      saves.kept(name).stream()
+          .filter(intact::contains)
+          .forEach(id -> nameIfUnnamed(saves, id, head.getIntactCheckpoint()));
       return vm;
     }
     if (command.getClaim() != 0) {
