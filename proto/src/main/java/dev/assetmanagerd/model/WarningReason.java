@@ -37,7 +37,7 @@ public enum WarningReason {
       "save_id",
       "owner_host"),
   CHECKPOINT_KEPT(
-      "The former head, or an intact save, has become a checkpoint.",
+      "The former head, or an earlier save, has become a checkpoint.",
       "Remove it when you no longer need it.",
       "checkpoint",
       "save_id"),

@@ -129,8 +129,8 @@ public final class FormatLevels {
         || command.getRecoverVm().getNote().getRecord().getResultsCount() > 0) {
       kind = Math.max(kind, FormatFeature.CLAIM_RESULTS.level());
     }
-    if (set.getHead().getMoreIntactSavesCount() > 0) {
-      kind = Math.max(kind, FormatFeature.ALL_INTACT_SAVES.level());
+    if (set.getHead().getMoreFallbacksCount() > 0) {
+      kind = Math.max(kind, FormatFeature.ALL_FALLBACKS.level());
     }
     return command.hasRaiseFormatLevel()
         ? Math.max(kind, command.getRaiseFormatLevel().getLevel())

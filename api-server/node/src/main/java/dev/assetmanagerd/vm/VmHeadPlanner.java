@@ -44,6 +44,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Plans heads that consist of files which exist: for a new VM, a restore, another image, larger
@@ -276,8 +277,12 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
     } else {
       String text = "before " + verb + " " + Instant.ofEpochSecond(vms.nowSeconds());
       head.setCheckpoint(keep("the former head", former, text, warnings));
-      if (!isIntact(former) && vms.view().has(FormatFeature.VM_IDENTITY)) {
-        keepIntactSaves(name, source, "intact " + text, head, warnings);
+      boolean damaged =
+          vms.live("name", name).getDiverged()
+              ? !snapshots.kept(name).stream().allMatch(this::isIntact)
+              : !isIntact(former);
+      if (damaged && vms.view().has(FormatFeature.VM_IDENTITY)) {
+        keepFallbacks(name, source, "fallback " + text, head, warnings);
       }
     }
     CreateSetRequest.Builder set =
@@ -293,22 +298,25 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
   }
 
   /**
-   * Nobody can go back to a damaged head, and retention would soon delete the saves before it. They
-   * all stay, because a recovery may have mixed two histories, and their order does not show that.
+   * Nobody can go back to a damaged save, and retention would soon delete those before it. They all
+   * stay, because a recovery may have mixed two histories, and missing blobs may still arrive.
    */
-  private void keepIntactSaves(
+  private void keepFallbacks(
       String name, Source chosen, String checkpoint, NewHead.Builder head, List<Warning> warnings) {
-    List<String> intact =
+    Stream<String> unnamed =
         vms.view().snapshots().kept(name).stream()
-            .filter(id -> isIntact(id) && checkpointOf(id).isEmpty() && !id.equals(chosen.id()))
-            .limit(vms.view().has(FormatFeature.ALL_INTACT_SAVES) ? Long.MAX_VALUE : 1)
-            .toList();
-    if (!intact.isEmpty()) {
+            .skip(1)
+            .filter(id -> checkpointOf(id).isEmpty() && !id.equals(chosen.id()));
+    List<String> saves =
+        vms.view().has(FormatFeature.ALL_FALLBACKS)
+            ? unnamed.toList()
+            : unnamed.filter(this::isIntact).limit(1).toList();
+    if (!saves.isEmpty()) {
       String what =
-          intact.size() == 1 ? "an intact save" : "each of " + intact.size() + " intact saves";
-      head.setIntactSave(intact.get(0))
-          .addAllMoreIntactSaves(intact.subList(1, intact.size()))
-          .setIntactCheckpoint(keep(what, intact.get(0), checkpoint, warnings));
+          saves.size() == 1 ? "an earlier save" : "each of " + saves.size() + " earlier saves";
+      head.setIntactSave(saves.get(0))
+          .addAllMoreFallbacks(saves.subList(1, saves.size()))
+          .setIntactCheckpoint(keep(what, saves.get(0), checkpoint, warnings));
     }
   }
 

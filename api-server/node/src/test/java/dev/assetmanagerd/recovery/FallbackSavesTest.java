@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.NoteBlobs;
 import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmVersion;
 import dev.assetmanagerd.manifest.Manifests;
@@ -19,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -36,6 +39,7 @@ class FallbackSavesTest {
       textBlock =
           """
           a3 a1!, a4? a1!                   | a3
+          a4? a3? a1!                       | a3
           a2 a1!; a3 a1!, a4? a1!           | a3
           a2? a1!; a4? a3                   | a3
           a2 a1!; b5? a1!, c3 a1!           | a2 c3
@@ -50,22 +54,49 @@ class FallbackSavesTest {
   void newestIntactSaveOfEachHistoryBecomesACheckpoint(
       String recoveries, String kept, @TempDir Path directory) throws IOException {
     try (StoredFleet fleet = new StoredFleet(directory)) {
-      for (String records : recoveries.split("; ", -1)) {
-        for (String record : records.split(", ", -1)) {
-          store(fleet, record.split(" ", -1));
-        }
-        fleet.recover();
-      }
-      var vms = VmServiceGrpc.newBlockingStub(fleet.node.channel());
+      recover(fleet, recoveries);
 
-      var unused =
-          vms.restoreVm(RestoreVmRequest.newBuilder().setName("vm").setCheckpoint("a1").build());
-
-      assertThat(vms.getVm(GetVmRequest.newBuilder().setName("vm").build()).getVm().getSavesList())
-          .filteredOn(save -> !save.getCheckpoint().isEmpty())
-          .extracting(Save::getId)
-          .contains(kept.split(" ", -1));
+      assertThat(checkpointsAfterRestore(fleet)).contains(kept.split(" ", -1));
     }
+  }
+
+  @Test
+  void damageThatIsFoundAfterADivergenceCountsToo(@TempDir Path directory) throws IOException {
+    try (StoredFleet fleet = new StoredFleet(directory)) {
+      recover(fleet, "b4 b3 a1!; c7 c6 a1!");
+      var missing = NoteBlobs.newBuilder().addMissingAssetIds("c7-disk");
+      fleet
+          .node
+          .module
+          .node()
+          .registry()
+          .proposeInTerm(0, Command.newBuilder().setNoteBlobs(missing));
+
+      assertThat(checkpointsAfterRestore(fleet)).contains("b4", "c6");
+    }
+  }
+
+  private static void recover(StoredFleet fleet, String recoveries) throws IOException {
+    for (String records : recoveries.split("; ", -1)) {
+      for (String record : records.split(", ", -1)) {
+        store(fleet, record.split(" ", -1));
+      }
+      fleet.recover();
+    }
+  }
+
+  private static List<String> checkpointsAfterRestore(StoredFleet fleet) {
+    var vms = VmServiceGrpc.newBlockingStub(fleet.node.channel());
+    var unused =
+        vms.restoreVm(RestoreVmRequest.newBuilder().setName("vm").setCheckpoint("a1").build());
+    return vms
+        .getVm(GetVmRequest.newBuilder().setName("vm").build())
+        .getVm()
+        .getSavesList()
+        .stream()
+        .filter(save -> !save.getCheckpoint().isEmpty())
+        .map(Save::getId)
+        .toList();
   }
 
   private static void store(StoredFleet fleet, String[] saves) throws IOException {

@@ -150,10 +150,10 @@ record VmHeadUpdater(Transaction tx) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
       SaveRows saves = vms.snapshots();
       saves.newest(name).ifPresent(id -> nameIfUnnamed(saves, id, head.getCheckpoint()));
-      Set<String> intact = new HashSet<>(head.getMoreIntactSavesList());
-      intact.add(head.getIntactSave());
+      Set<String> fallbacks = new HashSet<>(head.getMoreFallbacksList());
+      fallbacks.add(head.getIntactSave());
       saves.kept(name).stream()
-          .filter(intact::contains)
+          .filter(fallbacks::contains)
           .forEach(id -> nameIfUnnamed(saves, id, head.getIntactCheckpoint()));
       return vm;
     }

@@ -148,8 +148,8 @@ public enum FormatFeature {
    * under its claim, and say that it has failed.
    */
   CLAIM_RESULTS(11),
-  /** A restore past a damaged head keeps all intact saves, and not only the first. */
-  ALL_INTACT_SAVES(11),
+  /** A restore past a damaged head keeps all earlier saves, and not only an intact one. */
+  ALL_FALLBACKS(11),
   /** Indexes and limits keep the work of a command independent of other VMs. */
   BOUNDED_WORK(11);
 
