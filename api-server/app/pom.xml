@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.assetmanagerd</groupId>
     <artifactId>assetmanagerd-programs</artifactId>
-    <version>0.4.0-SNAPSHOT</version>
+    <version>0.4.0</version>
   </parent>
 
   <artifactId>assetmanagerd-api-server</artifactId>
