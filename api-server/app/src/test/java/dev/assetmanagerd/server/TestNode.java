@@ -59,6 +59,8 @@ public final class TestNode extends TestServer<TestNode> {
     set("PORT", port);
     set("NODE_ID", id);
     set("CLUSTER_PEERS", peer());
+    // Even a single node steps down if its JVM pauses for this long. It elects itself at once.
+    set("ELECTION_TIMEOUT_MAX", "20s");
     set("DATA_DIR", directory.resolve("data"));
     set("LOCAL_STORAGE_PATH", store);
     set("CACHE_DIR", directory.resolve("cache"));
