@@ -125,7 +125,7 @@ final class TourTest {
         .until(
             () -> {
               assertThat(dev.isRunning()).as("dev runs\n%s", read(log)).isTrue();
-              return read(log).contains("ready");
+              return read(log).contains("ready after");
             });
   }
 

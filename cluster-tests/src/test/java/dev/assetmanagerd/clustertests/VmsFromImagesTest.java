@@ -111,7 +111,7 @@ final class VmsFromImagesTest {
   private void awaitDev() {
     await("dev is ready")
         .atMost(PATIENCE)
-        .untilAsserted(() -> assertThat(work.resolve("dev.log")).content().contains("ready"));
+        .untilAsserted(() -> assertThat(work.resolve("dev.log")).content().contains("ready after"));
   }
 
   @AfterAll
