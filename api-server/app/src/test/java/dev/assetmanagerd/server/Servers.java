@@ -45,7 +45,7 @@ public final class Servers
       nodes.add(add(new TestNode(parent.resolve(id), id, parent.resolve("blobs"))));
     }
     String peers = nodes.stream().map(TestNode::peer).collect(Collectors.joining(","));
-    nodes.forEach(node -> node.set("CLUSTER_PEERS", peers).unset("ELECTION_TIMEOUT_MAX"));
+    nodes.forEach(node -> node.set("CLUSTER_PEERS", peers));
     return nodes;
   }
 

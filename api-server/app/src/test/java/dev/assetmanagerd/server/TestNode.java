@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.backup.BackupRestore;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.recovery.StoreOwnership;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorCompletionService;
@@ -59,8 +61,6 @@ public final class TestNode extends TestServer<TestNode> {
     set("PORT", port);
     set("NODE_ID", id);
     set("CLUSTER_PEERS", peer());
-    // Even a single node steps down if its JVM pauses for this long. It elects itself at once.
-    set("ELECTION_TIMEOUT_MAX", "20s");
     set("DATA_DIR", directory.resolve("data"));
     set("LOCAL_STORAGE_PATH", store);
     set("CACHE_DIR", directory.resolve("cache"));
@@ -69,6 +69,20 @@ public final class TestNode extends TestServer<TestNode> {
     set("BACKUP_IN_STORE", false);
     // Scrubbing begins at a random time, and could find a test's damage before the test does.
     set("SCRUB_RATE", 0);
+  }
+
+  /**
+   * A node that starts alone gets a long election timeout. It has no election to wait for, but
+   * would step down if its JVM paused for longer than the timeout.
+   */
+  @Override
+  public Map<String, String> environment() {
+    Map<String, String> environment = super.environment();
+    if (!environment.getOrDefault(ConfigPrinter.variable("CLUSTER_PEERS"), "").contains(",")
+        && !environment.containsKey(ConfigPrinter.variable("CLUSTER_JOIN"))) {
+      environment.putIfAbsent(ConfigPrinter.variable("ELECTION_TIMEOUT_MAX"), "20s");
+    }
+    return environment;
   }
 
   /** The node's entry in CLUSTER_PEERS. */
