@@ -49,6 +49,9 @@ public final class ReadyCopyPolicy implements AutoCloseable {
   /** How often the copies of a labelled image are checked while no VM uses it. */
   private static final Duration RECHECK = Duration.ofMinutes(10);
 
+  /** A copy would take the CPU and the disk from the answer and the leases that a VM waits for. */
+  private static final long REFILL_DELAY_MILLIS = 40;
+
   private static final int THREADS = 2;
 
   /** The newest assets with this label get copies on every host. */
@@ -111,8 +114,7 @@ public final class ReadyCopyPolicy implements AutoCloseable {
     }
     Wish wish = new Wish(asset.getChecksum(), copies.get().rootOf(target), count);
     if (queued.add(wish)) {
-      // The copy would take the CPU from the answer that a VM waits for.
-      CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS, threads)
+      CompletableFuture.delayedExecutor(REFILL_DELAY_MILLIS, TimeUnit.MILLISECONDS, threads)
           .execute(() -> {
             queued.remove(wish);
             keep(copies.get(), asset, target, count);
