@@ -131,9 +131,15 @@ final class AgentBench {
         GrpcLoads atOurs = new GrpcLoads(List.of(ours.leader().apiAddress()))) {
       ComparedLoad before = writes(old, atOld);
       ComparedLoad now = writes(ours, atOurs);
+      // In turns, because a node keeps compiling after its load: whichever came first would be ahead.
+      for (int turn = 0; turn < 3; turn++) {
+        for (ComparedLoad load : List.of(before, now, now, before)) {
+          var _ = ClosedLoop.run(load.load(), WRITERS, options.warmUp().dividedBy(3), options.settle());
+        }
+      }
       report.tableHeader(List.of("in flight", "0.4.0, calls/s", "this tree", "× 0.4.0", "failed"));
       for (int inFlight : List.of(WRITERS, 1)) {
-        for (int round = 0; round < 2 * options.rounds(); round++) {
+        for (int round = 0; round < 4 * options.rounds(); round++) {
           for (ComparedLoad load : round % 2 == 0 ? List.of(before, now) : List.of(now, before)) {
             load.takeTurn(inFlight, options);
           }
@@ -153,7 +159,6 @@ final class AgentBench {
 
   private ComparedLoad writes(TestCluster cluster, GrpcLoads leader) {
     Load load = leader.leases(SampleAssets.create(cluster.leader(), "leased", WRITERS));
-    var _ = ClosedLoop.run(load, WRITERS, options.warmUp(), options.settle());
     return new ComparedLoad("writes", load, null);
   }
 
