@@ -242,7 +242,8 @@ public final class FormatLevels {
    * Returns a rejection if the command needs a format level above {@code level}; otherwise empty.
    */
   static Optional<Outcome> tooHigh(Command command, int level) {
-    int needed = neededBy(command);
+    // Every write comes here on every node, and most clusters have the highest level.
+    int needed = level == HIGHEST ? level : neededBy(command);
     if (needed <= level || command.hasRaiseFormatLevel()) {
       return Optional.empty();
     }
