@@ -184,7 +184,7 @@ public final class AuditTrail {
    *
    * @param event as its definition has built it; null for none
    */
-  public void add(Command command, Outcome outcome, @Nullable AuditedChange event) {
+  public void add(Command command, Outcome outcome, AuditedChange.@Nullable Builder event) {
     if (event == null) {
       return;
     }
@@ -193,13 +193,13 @@ public final class AuditTrail {
       return;
     }
     outcome.getBlobsCondemned().getLocationsList().forEach(objects::add);
-    AuditedChange.Builder whole = objects.addedTo(event).toBuilder();
-    if (command.hasMarkDeleting() && whole.getDeletedIdsCount() > 0) {
-      whole.setDeletion(command.getMarkDeleting().toBuilder().clearAssetIds().clearCheck());
+    objects.addTo(event);
+    if (command.hasMarkDeleting() && event.getDeletedIdsCount() > 0) {
+      event.setDeletion(command.getMarkDeleting().toBuilder().clearAssetIds().clearCheck());
     }
     // The leader tries much that turns out to be needed still, and nobody has asked for that.
-    if (command.hasOrigin() || (whole.getRefusal().isEmpty() && whole.getIdsCount() > 0)) {
-      events.addChanges(whole);
+    if (command.hasOrigin() || (event.getRefusal().isEmpty() && event.getIdsCount() > 0)) {
+      events.addChanges(event);
     }
   }
 

@@ -149,8 +149,8 @@ public final class ChangedObjects {
     }
   }
 
-  /** Returns the event with all objects, after those that its definition names. */
-  AuditedChange addedTo(AuditedChange event) {
+  /** Adds all objects to the event, after those that its definition names. */
+  void addTo(AuditedChange.Builder event) {
     Set<String> ids = new LinkedHashSet<>(event.getIdsList());
     ids.addAll(deleted);
     ids.addAll(others);
@@ -163,13 +163,12 @@ public final class ChangedObjects {
                 () -> sql.each(NAME, row -> add(names, OTHERS_MAX, row.text(1)), id));
       }
     }
-    return event.toBuilder()
+    event
         .clearIds()
         .addAllIds(ids)
         .addAllNames(names)
         .addAllVms(vms)
         .addAllDeletedIds(deleted)
-        .setIncomplete(incomplete)
-        .build();
+        .setIncomplete(incomplete);
   }
 }

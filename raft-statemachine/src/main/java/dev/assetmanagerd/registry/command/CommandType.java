@@ -42,14 +42,13 @@ public record CommandType<H, C>(
   }
 
   /** Returns the audit event for a command; null if it produces none. */
-  public @Nullable AuditedChange eventOf(Command command, Outcome outcome) {
+  public AuditedChange.@Nullable Builder eventOf(Command command, Outcome outcome) {
     AuditedChange.Builder event = audit.eventOf(message.cast(command.getField(field)), outcome);
     return event == null
         ? null
         : event
             .setOrigin(command.getOrigin().toBuilder().clearHost().clearConfined().clearScope())
             .setAction(field.getNumber())
-            .setRequestId(command.getRequestId())
-            .build();
+            .setRequestId(command.getRequestId());
   }
 }

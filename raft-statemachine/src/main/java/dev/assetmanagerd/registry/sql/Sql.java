@@ -88,6 +88,7 @@ public final class Sql implements AutoCloseable {
   public static Sql open(Path file, boolean create) {
     SQLiteConfig config = new SQLiteConfig();
     config.setGetGeneratedKeys(false); // it would cost a query after each update
+    config.setOpenMode(SQLiteOpenMode.NOMUTEX); // the driver locks the connection itself
     config.resetOpenMode(SQLiteOpenMode.CREATE);
     if (create) {
       config.setOpenMode(SQLiteOpenMode.CREATE);
