@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry.command;
 
+import static com.google.common.base.Verify.verify;
 import static dev.assetmanagerd.registry.command.CommandType.command;
 
 import dev.assetmanagerd.api.v1.Asset;
@@ -84,13 +85,12 @@ record LeaseHandler(Transaction tx) {
     if (refused != null) {
       return refused;
     }
-    if (exists(command.getLeaseId())) {
-      return Rejections.invalid("lease_id", "the lease \"" + command.getLeaseId() + "\" exists");
-    }
     Asset.Builder asset = found.orElseThrow();
     Life life = life(command.getTtlSeconds(), command.getSessionId());
-    tx.leases()
-        .grant(command.getLeaseId(), asset, command.getAcquiredBy(), life, /* isUse= */ true);
+    if (!tx.leases()
+        .grant(command.getLeaseId(), asset, command.getAcquiredBy(), life, /* isUse= */ true)) {
+      return Rejections.invalid("lease_id", "the lease \"" + command.getLeaseId() + "\" exists");
+    }
     return Outcome.newBuilder()
         .setLeaseGranted(LeaseGranted.newBuilder().setAsset(asset).setLeaseId(command.getLeaseId()))
         .build();
@@ -143,8 +143,10 @@ record LeaseHandler(Transaction tx) {
     }
     for (int i = 0; i < assets.size(); i++) {
       Asset.Builder asset = assets.get(i);
-      tx.leases()
-          .grant(command.getLeaseIds(i), asset, command.getAcquiredBy(), life, !command.getNoUse());
+      verify(
+          tx.leases()
+              .grant(
+                  command.getLeaseIds(i), asset, command.getAcquiredBy(), life, !command.getNoUse()));
       granted
           .addAssets(asset)
           .addLeases(

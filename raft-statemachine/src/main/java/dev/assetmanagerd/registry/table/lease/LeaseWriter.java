@@ -1,5 +1,6 @@
 package dev.assetmanagerd.registry.table.lease;
 
+import com.google.errorprone.annotations.CheckReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.ImportedLease;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -28,7 +29,7 @@ public record LeaseWriter(
           + " WHERE id = ? AND status = {AVAILABLE}";
   private static final String INSERT =
       "INSERT INTO leases (id, asset_id, acquired_by, acquired_at, expires_at, ttl_millis,"
-          + " session_id) VALUES (?, ?, ?, ?, ?, ?, ?)";
+          + " session_id) VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING";
   private static final String DELETE = "DELETE FROM leases WHERE id = ?";
   private static final String COUNT =
       "UPDATE assets SET lease_count = lease_count + 1 WHERE id = ? AND status = {AVAILABLE}";
@@ -75,9 +76,25 @@ public record LeaseWriter(
   /**
    * Inserts a lease on an AVAILABLE asset. Updates the asset's lease count and, for a use, its
    * access time, both in the database and in {@code asset}.
+   *
+   * @return false if the id is taken, in which case nothing has changed
    */
-  public void grant(
+  @CheckReturnValue
+  public boolean grant(
       String leaseId, Asset.Builder asset, String acquiredBy, Life life, boolean isUse) {
+    int inserted =
+        sql.update(
+            INSERT,
+            leaseId,
+            asset.getId(),
+            acquiredBy,
+            wallSeconds,
+            life.expiresAt(clockMillis),
+            life.ttlMillis(),
+            life.sessionId());
+    if (inserted == 0) {
+      return false;
+    }
     asset.setReferenceCount(Math.addExact(asset.getReferenceCount(), 1));
     if (isUse) {
       asset.setLastAccessedAt(Math.max(asset.getLastAccessedAt(), wallSeconds));
@@ -89,16 +106,8 @@ public record LeaseWriter(
     } else {
       sql.updateOne(GRANT_ON_BOTH_CLOCKS, asset.getLastAccessedAt(), clockMillis, asset.getId());
     }
-    sql.updateOne(
-        INSERT,
-        leaseId,
-        asset.getId(),
-        acquiredBy,
-        wallSeconds,
-        life.expiresAt(clockMillis),
-        life.ttlMillis(),
-        life.sessionId());
     counters.leaseGranted();
+    return true;
   }
 
   /** Inserts an imported lease. Its asset must be AVAILABLE. */
