@@ -3,6 +3,7 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildOptions;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -49,7 +50,7 @@ public final class BuildRequests {
             .putAllBuildLabels(labels)
             .putAllSelector(query.labels())
             .setType(query.type())
-            .setSuggestedAssetId(options.getSuggestedAssetId())
+            .setSuggestedAssetId(AssetRequestChecks.suggestedId(options))
             .setTimeoutMillis(timeout.toMillis())
             .build());
   }

@@ -2,8 +2,8 @@ package dev.assetmanagerd.build;
 
 import com.google.common.base.Suppliers;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
+import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.WebClient;
 import com.linecorp.armeria.common.AggregatedHttpResponse;
@@ -22,19 +22,24 @@ import dev.assetmanagerd.builderd.v1.CreateBuildResponse;
 import dev.assetmanagerd.builderd.v1.GetBuildRequest;
 import dev.assetmanagerd.builderd.v1.GetBuildResponse;
 import dev.assetmanagerd.telemetry.raft.BuildTraces;
+import io.grpc.Status;
 import java.net.URI;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
-/** Calls builderd over the Connect protocol, with unary calls and binary messages. */
+/** Calls builderd with unary calls of the Connect protocol. */
 final class BuilderdClient implements Builderd {
   static final String SERVICE_PATH = "/deploy.builderd.v1.BuilderService/";
 
   private static final int MAX_RESPONSE_BYTES = 1 << 20;
   private static final MediaType PROTO = MediaType.create("application", "proto");
+  private static final MediaType JSON = MediaType.create("application", "json");
+
+  /** All callers share a build and its result, so it does not belong to the tenant of one. */
+  private static final String TENANT = "assetmanagerd";
 
   private final Supplier<WebClient> http;
   private final String address;
@@ -81,9 +86,11 @@ final class BuilderdClient implements Builderd {
         .aroundConnect(
             SERVICE_PATH.substring(1) + "CreateBuild",
             address,
-            traceHeaders ->
-                call(
-                    "CreateBuild", request, requestKey, traceHeaders, CreateBuildResponse.parser()))
+            traceHeaders -> {
+              Map<String, String> headers = new HashMap<>(traceHeaders);
+              headers.put("idempotency-key", requestKey);
+              return create(request, headers);
+            })
         .thenApply(response -> {
           if (response.getBuildId().isEmpty()) {
             throw BuilderdErrors.unreadable("it has no build_id");
@@ -92,50 +99,78 @@ final class BuilderdClient implements Builderd {
         });
   }
 
+  /**
+   * A builderd with tenants has other field numbers, and so finds the binary request invalid. It
+   * has the same field names, and a builderd without tenants ignores the tenant in JSON.
+   */
+  private CompletableFuture<CreateBuildResponse> create(
+      CreateBuildRequest request, Map<String, String> headers) {
+    return call("CreateBuild", PROTO, request, headers, CreateBuildResponse.newBuilder())
+        .exceptionallyCompose(failure -> {
+          if (BuilderdErrors.withoutAnswer(failure).code() != Status.Code.INVALID_ARGUMENT) {
+            return CompletableFuture.failedFuture(failure);
+          }
+          CreateBuildRequest.Builder withTenant = request.toBuilder();
+          withTenant.getConfigBuilder().getTenantBuilder().setTenantId(TENANT).setCustomerId(TENANT);
+          return call(
+              "CreateBuild", JSON, withTenant.build(), headers, CreateBuildResponse.newBuilder());
+        })
+        .thenApply(CreateBuildResponse.Builder::build);
+  }
+
   @Override
   public CompletableFuture<BuildJob> get(String buildId) {
     return call(
             "GetBuild",
+            PROTO,
             GetBuildRequest.newBuilder().setBuildId(buildId).build(),
-            null,
             Map.of(), // not traced, because it is repeated throughout the build
-            GetBuildResponse.parser())
-        .thenApply(GetBuildResponse::getBuild);
+            GetBuildResponse.newBuilder())
+        .thenApply(GetBuildResponse.Builder::getBuild);
   }
 
-  private <S> CompletableFuture<S> call(
-      String method,
-      MessageLite request,
-      @Nullable String requestKey,
-      Map<String, String> traceHeaders,
-      Parser<S> parser) {
+  private <B extends Message.Builder> CompletableFuture<B> call(
+      String method, MediaType type, Message request, Map<String, String> moreHeaders, B answer) {
     RequestHeadersBuilder headers =
         RequestHeaders.builder(HttpMethod.POST, SERVICE_PATH + method)
-            .contentType(PROTO)
+            .contentType(type)
             .add("connect-protocol-version", "1")
             .add("connect-timeout-ms", Long.toString(callTimeout.toMillis()))
+            .add("x-tenant-id", TENANT)
             .add(HttpHeaderNames.ACCEPT_ENCODING, "identity");
-    traceHeaders.forEach(headers::add);
-    if (requestKey != null) {
-      headers.add("idempotency-key", requestKey);
-    }
+    moreHeaders.forEach(headers::add);
     return http.get()
-        .execute(HttpRequest.of(headers.build(), HttpData.wrap(request.toByteArray())))
+        .execute(HttpRequest.of(headers.build(), encode(type, request)))
         .aggregate()
         .handle((response, failure) -> {
           if (failure != null) {
             throw BuilderdErrors.withoutAnswer(failure);
           }
-          return message(response, parser);
+          if (!response.status().equals(HttpStatus.OK)) {
+            throw BuilderdErrors.of(response);
+          }
+          decode(type, response.content(), answer);
+          return answer;
         });
   }
 
-  private static <S> S message(AggregatedHttpResponse response, Parser<S> parser) {
-    if (!response.status().equals(HttpStatus.OK)) {
-      throw BuilderdErrors.of(response);
-    }
+  private static HttpData encode(MediaType type, Message request) {
     try {
-      return parser.parseFrom(response.content().array());
+      return type.equals(JSON)
+          ? HttpData.ofUtf8(JsonFormat.printer().print(request))
+          : HttpData.wrap(request.toByteArray());
+    } catch (InvalidProtocolBufferException e) {
+      throw new AssertionError("only an Any can be unprintable", e);
+    }
+  }
+
+  private static void decode(MediaType type, HttpData body, Message.Builder answer) {
+    try {
+      if (type.equals(JSON)) {
+        JsonFormat.parser().ignoringUnknownFields().merge(body.toStringUtf8(), answer);
+      } else {
+        answer.mergeFrom(body.array());
+      }
     } catch (InvalidProtocolBufferException e) {
       throw BuilderdErrors.unreadable(String.valueOf(e.getMessage()));
     }

@@ -409,6 +409,16 @@ class AutomaticBuildTest {
   }
 
   @Test
+  void theTenantThatMetaldSendsInTheFieldOfTheSuggestedIdIsNoId() {
+    QueryAssetsRequest.Builder request = wanted();
+    request.getBuildOptionsBuilder().setSuggestedAssetId("a tenant").setMetaldAssetId("asset-1f");
+
+    var _ = query(request);
+
+    assertThat(build().getSuggestedAssetId()).isEqualTo("asset-1f");
+  }
+
+  @Test
   void idsOfOtherAssetsCannotBeSuggested() {
     service.upload(rootfs("other").setId("taken"), bytes(10, 1));
     QueryAssetsRequest.Builder request = wanted();

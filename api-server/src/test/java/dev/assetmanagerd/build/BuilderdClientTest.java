@@ -25,6 +25,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -98,6 +99,28 @@ class BuilderdClientTest {
   }
 
   @Test
+  void aBuilderdWithTenantsGetsTheRequestAgainByFieldNamesAndWithATenant() throws Exception {
+    answer =
+        request ->
+            request.contentUtf8().startsWith("{")
+                ? HttpResponse.of(MediaType.JSON, "{\"buildId\": \"b-1\", \"newField\": 1}")
+                : HttpResponse.of(
+                    HttpStatus.BAD_REQUEST, MediaType.JSON, "{\"code\": \"invalid_argument\"}");
+
+    assertThat(client.create(CONFIG, "key/1").get(5, TimeUnit.SECONDS).getBuildId())
+        .isEqualTo("b-1");
+
+    assertThat(requests)
+        .hasSize(2)
+        .allMatch(request -> request.headers().contains("x-tenant-id", "assetmanagerd"))
+        .allMatch(request -> request.headers().contains("idempotency-key", "key/1"));
+    AggregatedHttpRequest second = List.copyOf(requests).getLast();
+    assertThat(second.headers().get("content-type")).isEqualTo("application/json");
+    assertThat(second.contentUtf8())
+        .containsIgnoringWhitespaces("\"buildName\":\"b\"", "\"tenantId\":\"assetmanagerd\"");
+  }
+
+  @Test
   void progressIsRequestedByBuildId() throws Exception {
     BuildJob job =
         BuildJob.newBuilder()
@@ -141,6 +164,7 @@ class BuilderdClientTest {
 
     BuilderdException failure = failureOf(client.create(CONFIG, "k"));
 
+    assertThat(requests).hasSize(code == Status.Code.INVALID_ARGUMENT ? 2 : 1);
     assertThat(failure.code()).isEqualTo(code);
     assertThat(failure.meaning()).isEqualTo(meaning);
     if (!connectCode.equals("no_such_code")) {

@@ -116,11 +116,18 @@ public final class AssetRequestChecks {
         request.getPageToken());
   }
 
+  /** The id that the caller suggests for a build's result; empty for none. */
+  public static String suggestedId(BuildOptions build) {
+    return build.getMetaldAssetId().isEmpty()
+        ? build.getSuggestedAssetId()
+        : build.getMetaldAssetId();
+  }
+
   public static AssetQuery query(QueryAssetsRequest request) {
     BuildOptions build = request.getBuildOptions();
     FieldChecks.seconds("build_options.build_timeout_seconds", build.getBuildTimeoutSeconds());
     FieldChecks.labels("build_options.build_labels", build.getBuildLabelsMap());
-    FieldChecks.optionalId("build_options.suggested_asset_id", build.getSuggestedAssetId());
+    FieldChecks.optionalId("build_options.suggested_asset_id", suggestedId(build));
     if (!request.getChannel().isEmpty()) {
       FieldChecks.channel("channel", request.getChannel());
       if (build.getEnableAutoBuild() || !request.getPageToken().isEmpty()) {
