@@ -76,6 +76,26 @@ class AgentTlsTest {
   }
 
   @Test
+  void consumerCannotDiscardTheDiskOfAnotherVm() throws Exception {
+    TestNode node = servers.node(directory.resolve("node"));
+    node.set(tls(NODE));
+    node.start();
+    TestAgent agent = agent("first", node, AGENT).start();
+    String file = Files.writeString(directory.resolve("image"), "an image").toString();
+    soon(() -> run(node, OPERATOR, "asset", "upload", file, "--type=rootfs", "--id=r"));
+    String target = "--target=" + agent.lastVm();
+    soon(() -> run(agent, METALD, "asset", "prepare", "r", target, "--for=vm-1"));
+    Path disk = Files.writeString(agent.lastVm().resolve("rootfs.ext4"), "rows");
+
+    assertThatThrownBy(() -> run(agent, METALD, "asset", "prepare", "r", target, "--replace"))
+        .hasMessageContainingAll("permission_denied", "replace: ", "snapshotter");
+    assertThat(disk).hasContent("rows");
+
+    run(agent, OPERATOR, "asset", "prepare", "r", target, "--replace");
+    assertThat(disk).hasContent("an image");
+  }
+
+  @Test
   void agentTakesItsIdentityFromTheWorkloadApiAndStartsVmsWithoutTheNode() throws Exception {
     TestNode node = servers.node(directory.resolve("node"));
     try (var ofNode = workloadApi("n", NODE);

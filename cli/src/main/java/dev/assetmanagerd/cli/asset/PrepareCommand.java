@@ -88,7 +88,8 @@ final class PrepareCommand extends MutatingCommand {
 
   @Option(
       names = "--replace",
-      description = "Replaces files even if a VM has written to them, which discards its data.")
+      description =
+          "Replaces files even if a VM has written to them, which discards its data. Needs the role snapshotter or operator.")
   private boolean replace;
 
   @Mixin private FileOwnerOption owner = new FileOwnerOption();

@@ -135,8 +135,8 @@ public enum ErrorReason {
       "If it is a copy of the VM's directory, [adopt it](vms.md#moving-a-hosts-data). Otherwise prepare in another one."),
   DIRECTORY_FORBIDDEN(
       Code.PERMISSION_DENIED,
-      "The directory is outside `PREPARE_ROOTS`, or on another host.",
-      "Correct the path or the endpoint."),
+      "The directory is outside `PREPARE_ROOTS` or on another host, or the caller may not change the VM in it.",
+      "Correct the path or the endpoint, or use a new directory."),
   FILE_NOT_FOUND(
       Code.NOT_FOUND,
       "A file or directory does not exist.",

@@ -1,10 +1,12 @@
 package dev.assetmanagerd.host.prepare;
 
+import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.Disk;
 import dev.assetmanagerd.call.PrepareHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
+import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.settings.LeaseLimits;
 import io.grpc.StatusRuntimeException;
@@ -30,6 +32,12 @@ public final class PrepareRequestChecks {
     List<String> ids = references(spec.references());
     checkDirectory("target_path", spec.targetPath());
     FieldChecks.text("prepared_for", spec.holder(), FieldChecks.MAX_NAME_CHARS);
+    // A consumer can name any directory and any prepared_for, so neither shows that a VM is its own.
+    if (spec.replace() && !Caller.current().handlesVms()) {
+      throw ErrorReason.DIRECTORY_FORBIDDEN.error(
+          "replace: discards the data of a VM, which needs the role snapshotter or operator, but the caller %s has neither; use a new directory, or delete the files yourself"
+              .formatted(ApiErrors.quoted(Caller.current().name())));
+    }
     if (spec.disks().size() > MAX_DISKS) {
       throw ApiErrors.invalid(
           "disks",
