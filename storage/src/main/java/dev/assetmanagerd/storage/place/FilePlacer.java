@@ -35,8 +35,9 @@ import java.util.function.Consumer;
  *       none appears, and new directories are removed.
  *   <li>Requests can be repeated. A link to the same source stays, and so does a separate file with
  *       the right content, permissions and (if given) owner. A writable file whose content has
- *       changed is kept or fails the request, unless the {@link PlacementItem} asks to replace it.
- *       Files are replaced atomically: processes that have the old one open keep it.
+ *       changed, or that is open for writing, is kept or fails the request, unless the {@link
+ *       PlacementItem} asks to replace it. Files are replaced atomically: processes that have the
+ *       old one open keep it.
  *   <li>Files need not survive a power cut, which ends the VM, too. But a later request never
  *       mistakes a partial file for a complete one.
  * </ul>

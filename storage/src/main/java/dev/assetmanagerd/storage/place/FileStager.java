@@ -183,6 +183,7 @@ final class FileStager {
       if (held != null && held.inode().isRegularFile()) {
         keepOffLeases(held);
         overwrites.check(item, name, held.inode());
+        OverwriteGuard.requireNoWriter(item, held);
       }
     }
   }

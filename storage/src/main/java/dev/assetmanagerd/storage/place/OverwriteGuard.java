@@ -42,6 +42,25 @@ final class OverwriteGuard {
     allow(item, existing);
   }
 
+  /**
+   * Throws if a VMM has the disk open. Its guest may not have written yet, and would then write to
+   * a file without a name.
+   */
+  static void requireNoWriter(PlacementItem item, PathHandle existing) throws IOException {
+    if (!item.replace()
+        && !(item.source() instanceof PlacementSource.OfBytes)
+        // The writer of a shared file may be the VMM of any other directory.
+        && existing.inode().permissions().contains(PosixFilePermission.OWNER_WRITE)
+        && existing.hasWriter()) {
+      throw new PlacementException(
+          Reason.IN_THE_WAY,
+          existing.name(),
+          "is open for writing, probably by a VM, so it is not overwritten. Stop that VM, or use a"
+              + " new directory",
+          null);
+    }
+  }
+
   /** Lets the item replace the file for as long as that stays unchanged. */
   void allow(PlacementItem item, Inode existing) {
     replaceable.put(item.fileName(), existing);

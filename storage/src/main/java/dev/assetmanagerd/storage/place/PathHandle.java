@@ -37,6 +37,7 @@ final class PathHandle implements AutoCloseable {
   private static final int O_PATH = 0x200000;
   private static final int F_SETSIG = 10;
   private static final int F_SETLEASE = 1024;
+  private static final int F_RDLCK = 0;
   private static final int F_WRLCK = 1;
   private static final int F_UNLCK = 2;
   private static final int SIGURG = 23;
@@ -175,7 +176,16 @@ final class PathHandle implements AutoCloseable {
    * Whether no process has a regular file open or mapped, except through this handle. Only then
    * does the kernel grant a write lease, which for another user's file takes CAP_LEASE.
    */
-  synchronized VmFile.Use use() {
+  VmFile.Use use() {
+    return tryLease(F_WRLCK);
+  }
+
+  /** Whether a process certainly has a regular file open for writing, which rules out a read lease. */
+  boolean hasWriter() {
+    return tryLease(F_RDLCK) == VmFile.Use.OPEN;
+  }
+
+  private synchronized VmFile.Use tryLease(int type) {
     try {
       var _ = readable();
       if (descriptor == null) {
@@ -183,7 +193,7 @@ final class PathHandle implements AutoCloseable {
       }
       // Opening a leased file signals the holder. The default, SIGIO, would end this process.
       LibC.FCNTL.call(descriptor, F_SETSIG, SIGURG);
-      LibC.FCNTL.call(descriptor, F_SETLEASE, F_WRLCK);
+      LibC.FCNTL.call(descriptor, F_SETLEASE, type);
       LibC.FCNTL.call(descriptor, F_SETLEASE, F_UNLCK);
       return VmFile.Use.UNUSED;
     } catch (IOException e) {

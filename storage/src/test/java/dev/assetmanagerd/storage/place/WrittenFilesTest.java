@@ -2,6 +2,7 @@ package dev.assetmanagerd.storage.place;
 
 import static dev.assetmanagerd.storage.place.PlacementMode.COPY;
 import static dev.assetmanagerd.storage.place.PlacementMode.LINK;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -9,6 +10,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import dev.assetmanagerd.storage.file.FileModes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -131,6 +133,33 @@ class WrittenFilesTest {
         .hasMessageContaining("is not overwritten");
 
     assertThat(disk()).hasContent("guest");
+  }
+
+  @Test
+  void diskThatAVmmHasOpenIsNotReplacedBeforeItsFirstWrite() throws IOException {
+    place(item("image", COPY, "vm-1"));
+
+    try (FileChannel vmm = FileChannel.open(disk(), StandardOpenOption.WRITE)) {
+      place(item("image", COPY, "vm-1"));
+      for (String content : List.of("image", "other")) {
+        assertThatThrownBy(() -> place(item(content, COPY, "vm-2")))
+            .hasMessageContaining("is open for writing");
+      }
+      vmm.write(UTF_8.encode("guest"));
+    }
+
+    assertThat(disk()).hasContent("guest");
+  }
+
+  @Test
+  void readerOfAnUnwrittenDiskKeepsNoVmFromStarting() throws IOException {
+    place(item("image", COPY, "vm-1"));
+
+    try (var _ = FileChannel.open(disk())) {
+      place(item("other", COPY, "vm-2"));
+    }
+
+    assertThat(disk()).hasContent("other");
   }
 
   private Path disk() {
