@@ -3,9 +3,11 @@ package dev.assetmanagerd.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +18,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 class SetCommandsTest {
@@ -84,6 +88,28 @@ class SetCommandsTest {
     assertThat(cli.blob("two")).hasSameBinaryContentAs(cli.blob("one"));
     Files.delete(out.resolve("a"));
     cli.refuses("set upload " + out, 2, "\"a\" is missing");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void downloadKeepsADiskThatAVmHasWrittenTo(boolean packed) throws IOException {
+    Files.writeString(in.resolve("disk"), "image");
+    String id = cli.ok("set upload " + in + " -o name --packed=" + packed);
+    String download = "set download " + id + " --to " + out;
+    cli.ok(download);
+    Files.delete(out.resolve("a"));
+
+    try (FileChannel vmm = FileChannel.open(out.resolve("disk"), StandardOpenOption.WRITE)) {
+      cli.ok(download);
+      assertThat(out.resolve("a")).hasSameBinaryContentAs(in.resolve("a"));
+      assertThat(out.resolve("a.part")).hasSameBinaryContentAs(in.resolve("a.part"));
+      vmm.write(StandardCharsets.UTF_8.encode("guest"));
+    }
+    Files.delete(out.resolve("a"));
+
+    cli.refuses(download, 5, "disk", "is not overwritten");
+    assertThat(out.resolve("disk")).hasContent("guest");
+    assertThat(out.resolve("a")).doesNotExist();
   }
 
   @Test

@@ -296,6 +296,7 @@ class LayersInTheClusterTest extends VmFixture {
     savedTwice("moved");
     Path plain = directory.resolve("plain");
     node.run("set", "download", "vm:moved", "--to=" + plain);
+    node.run("set", "download", "vm:moved", "--to=" + plain); // recognises its files
     assertThat(plain.resolve("memory")).binaryContent().isEqualTo(memory);
 
     Path export = directory.resolve("export");

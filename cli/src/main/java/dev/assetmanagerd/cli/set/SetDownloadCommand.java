@@ -2,6 +2,7 @@ package dev.assetmanagerd.cli.set;
 
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.cli.asset.Download;
+import dev.assetmanagerd.cli.asset.UploadSourceFile;
 import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
@@ -15,6 +16,9 @@ import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.Variant;
+import dev.assetmanagerd.storage.file.SparseReader;
+import dev.assetmanagerd.storage.stream.SparseDigest;
+import dev.assetmanagerd.storage.stream.TreeDigest;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +53,7 @@ final class SetDownloadCommand extends RemoteCommand {
       required = true,
       paramLabel = "DIR",
       description =
-          "The target directory. Files with the same names are replaced. A directory that holds a different set is rejected.")
+          "The target directory. The command fails if that holds a different set, or other bytes under the name of one of the files.")
   private Path directory = Path.of("");
 
   @Option(
@@ -90,9 +94,15 @@ final class SetDownloadCommand extends RemoteCommand {
             .filter(file -> !file.getEmpty())
             .sorted(Comparator.comparing(SetFile::getName))
             .toList();
+    for (SetFile file : files) {
+      requireSameOrAbsent(file);
+    }
     TextTable table = new TextTable("PATH", "SIZE");
     for (SetFile file : files) {
-      download(file, SetWithManifest.idsOf(set.getMembersList()), client);
+      // A file that is there stays, because a VM may have it open.
+      if (Files.notExists(directory.resolve(file.getName()))) {
+        download(file, SetWithManifest.idsOf(set.getMembersList()), client);
+      }
       table.add(directory.resolve(file.getName()), TextTable.size(file.getSizeBytes()));
     }
     Path part = directory.resolve(UUID.randomUUID() + ".part");
@@ -103,6 +113,32 @@ final class SetDownloadCommand extends RemoteCommand {
       Files.deleteIfExists(part);
     }
     return print(set, table);
+  }
+
+  private void requireSameOrAbsent(SetFile file) throws IOException {
+    Path path = directory.resolve(file.getName());
+    OutputFile.requireRegularOrAbsent(path);
+    if (Files.exists(path) && !hasBytesOf(file, path)) {
+      throw new CallFailedException(
+          Status.Code.FAILED_PRECONDITION,
+          "--to: %s differs from the file of the set, and may hold a VM's data, so it is not overwritten; delete it, or use a new directory"
+              .formatted(path));
+    }
+  }
+
+  private static boolean hasBytesOf(SetFile file, Path path) throws IOException {
+    if (Files.size(path) != file.getSizeBytes()) {
+      return false;
+    }
+    if (!file.hasPack()) {
+      return UploadSourceFile.sha256(path).equals(file.getChecksum());
+    }
+    if (!Manifests.isLayered(file)) {
+      return SparseDigest.of(path).equals(file.getPack().getSparseDigest());
+    }
+    TreeDigest digest = new TreeDigest();
+    SparseReader.copy(path, 0, Long.MAX_VALUE, digest);
+    return digest.finish().equals(file.getPack().getTreeDigest());
   }
 
   private void download(SetFile file, Map<String, String> ids, NodeClient client)
