@@ -3,6 +3,7 @@ package dev.assetmanagerd.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -154,6 +155,24 @@ class SetCommandsTest {
     cli.ok("set upload " + vm + " --snapshot --id paused");
     assertThat(cli.ok("set get paused -o name").lines()).containsExactly("d", "e", "f");
     assertThat(cli.ok("set get paused")).contains("monitor=q").doesNotContain("empty");
+  }
+
+  @Test
+  void memoryWithHolesIsNoSnapshotUnlessTheUserSaysSo() throws IOException {
+    for (String name : List.of("disk", "memory")) {
+      try (var file = new RandomAccessFile(in.resolve(name).toFile(), "rw")) {
+        file.write(1);
+        file.setLength(1 << 20);
+      }
+    }
+    String upload = "set upload " + in + " --snapshot";
+
+    cli.refuses(upload, 2, "\"memory\" has holes", "--assume-consistent");
+    cli.refuses(upload + " --packed", 2, "\"memory\" has holes");
+    cli.ok(upload + " --assume-consistent");
+
+    Files.write(in.resolve("memory"), new byte[1 << 20]);
+    cli.ok(upload);
   }
 
   @Test

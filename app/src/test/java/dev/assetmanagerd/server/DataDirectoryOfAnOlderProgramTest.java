@@ -224,7 +224,8 @@ class DataDirectoryOfAnOlderProgramTest {
 
   private void assertSetsWork() {
     Path vm = directory.resolve("jails/vm");
-    String upload = "set upload " + vm + " --snapshot --packed --base paused --id packed";
+    String upload =
+        "set upload " + vm + " --snapshot --assume-consistent --packed --base paused --id packed";
     assertThat(command("asset prepare paused --target " + vm)).contains("memory");
     assertThat(command("asset undelete dropped") + command(upload)).doesNotContain("error");
     assertThat(command("set list -o name").lines())

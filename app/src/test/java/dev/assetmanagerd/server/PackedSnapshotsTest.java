@@ -206,7 +206,8 @@ class PackedSnapshotsTest extends SnapshotFixture {
     String saved = store(agent, "original", LAST_MEMORY);
     String files = directory.resolve("saved").toString();
     node.run("set", "download", saved, "--to=" + files);
-    node.run("set", "upload", files, "--snapshot", "--packed", "--id=recovered");
+    node.run(
+        "set", "upload", files, "--snapshot", "--assume-consistent", "--packed", "--id=recovered");
     startVm(agent, "copy", "recovered", "");
     dirty(agent, memory, 1);
 

@@ -20,6 +20,7 @@ import dev.assetmanagerd.set.v1.Manifest;
 import dev.assetmanagerd.set.v1.Pack;
 import dev.assetmanagerd.set.v1.SetFile;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.set.v1.SnapshotNote;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseFiles;
@@ -71,8 +72,14 @@ final class SetUploadCommand extends NewSetCommand {
   @Option(
       names = "--snapshot",
       description =
-          "Stores the files as a snapshot, with restricted access. Its memory must be a full snapshot from the same moment as its disks; the holes of a diff would become zeros.")
+          "Stores the files as a snapshot, with restricted access. Its memory must be a full snapshot from the same moment as its disks.")
   private boolean snapshot;
+
+  @Option(
+      names = "--assume-consistent",
+      description =
+          "With --snapshot: accepts a memory file that has holes, as after \"set download\". You confirm that it is no diff, and that the guest has not run since.")
+  private boolean assumeConsistent;
 
   @Option(
       names = "--packed",
@@ -146,6 +153,22 @@ final class SetUploadCommand extends NewSetCommand {
         memory.size() < 2 || listed.containsAll(memory),
         "DIR: has the memory files %s, but only one can match the disks. Keep the newest full snapshot under the name that the VM resumes from, or list them all in set.json",
         memory);
+  }
+
+  /**
+   * A VMM writes every page of a full snapshot. Holes are the pages that a diff lacks, or the zeros
+   * of a prepared file, which is older than the disks once its guest has run.
+   */
+  private void requireNoHolesInMemory(Variant variant) throws IOException {
+    List<String> resumedFrom = VmFileRole.vmmFiles(variant, SnapshotNote.getDefaultInstance());
+    for (SetFile file : variant.getFilesList()) {
+      require(
+          file.getEmpty()
+              || !resumedFrom.contains(file.getName())
+              || SparseFiles.dataBytes(directory.resolve(file.getName())) == file.getSizeBytes(),
+          "DIR: \"%s\" has holes, so it may be a diff, or the memory from before the guest's last run. Take a full snapshot; if this is one, from the same moment as the disks, add --assume-consistent",
+          file.getName());
+    }
   }
 
   @Override
@@ -241,6 +264,9 @@ final class SetUploadCommand extends NewSetCommand {
   @Override
   Asset store(NodeClient client, CreateSetRequest request) throws IOException {
     Variant variant = request.getManifest().getVariants(0);
+    if (snapshot && !assumeConsistent) {
+      requireNoHolesInMemory(variant);
+    }
     Map<String, SetFile> bases = packed ? Map.of() : bases(client, variant);
     long zeros = 0;
     List<SetUpload.NewFile> files = new ArrayList<>();
