@@ -23,6 +23,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 
 /** Assembles the parts of an agent that prepare VM directories, save them, and upload the saves. */
 final class AgentVmComponents {
+  private static final Duration ANSWERS_INTERVAL = Duration.ofSeconds(1);
   private static final Duration SWEEP_INTERVAL = Duration.ofSeconds(3);
   private static final int FETCH_THREADS = 64;
   private static final int REPORT_THREADS = 4;
@@ -131,6 +132,8 @@ final class AgentVmComponents {
                 with.threads(Threads.unqueued("agent-vm-awaited-%d", AWAITED_REPORTS)),
                 with.threads(Threads.pool("agent-vm-resume-%d", RESUME_THREADS))));
     var _ = with.<AutoCloseable>closed(() -> directories.recordStop(ownerDirectories()));
+    var _ = with.<AutoCloseable>closed(service.saves.answered()::flush);
+    with.every("agent-answered-saves", ANSWERS_INTERVAL, service.saves.answered()::flush);
     with.every(
         "agent-directories",
         SWEEP_INTERVAL,

@@ -548,6 +548,23 @@ class RunningVmSavesTest {
   }
 
   @Test
+  void restartedAgentKnowsWhichKeysItHasAnswered() {
+    play(
+        "1m",
+        () -> {
+          var answered = save(request());
+          verify(answered.ok());
+          var unanswered = save(request());
+          unanswered.stopAt(host, FailPoint.PUBLISH_AFTER_JOURNAL);
+          host.kill();
+          host.start();
+
+          answered.rejected("the guest has run since the answer", ErrorReason.STALE_TOKEN);
+          verify(unanswered.ok());
+        });
+  }
+
+  @Test
   void adoptedDirectoryBeginsWithAFullSnapshot() {
     play(
         "1m",

@@ -135,6 +135,8 @@
  *       shared memory. Flushed: no.
  *   <li>{@code AGENT_DIR/calls/}: an hour of answers to keyed calls, and of ended claims. Flushed:
  *       before the answer, or before the claim is removed.
+ *   <li>{@code AGENT_DIR/answered-saves}: the saves whose keyed calls were answered. Flushed:
+ *       within a second of the answer, and at a stop.
  *   <li>{@code AGENT_DIR/claims/}: the VMs that this host owns. Flushed: before the cluster hears
  *       of a change.
  * </ul>

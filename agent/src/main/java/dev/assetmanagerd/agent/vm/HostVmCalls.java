@@ -161,7 +161,7 @@ public final class HostVmCalls {
             calls,
             waits,
             schedule,
-            new AnsweredSaves());
+            new AnsweredSaves(settings.directory().resolve("answered-saves"), journal));
     claims.all().stream()
         .filter(VmOwnership::isHeld)
         .forEach(claim -> directories.recover(claim.getDirectory()));
