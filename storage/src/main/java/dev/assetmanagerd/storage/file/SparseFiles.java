@@ -1,6 +1,7 @@
 package dev.assetmanagerd.storage.file;
 
 import dev.assetmanagerd.base.DiskReserve;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -179,7 +180,7 @@ public final class SparseFiles {
     if (size > 0) {
       writeAll(target, ByteBuffer.allocate(1), size - 1);
     }
-    List<Data> parts = dataOf(source);
+    List<Data> parts = DiskStat.hasTrueHoles(source) ? reportedData(source) : findData(source);
     double all = (double) parts.stream().mapToLong(Data::bytes).sum();
     long done = 0;
     for (Data part : parts) {
@@ -244,18 +245,19 @@ public final class SparseFiles {
    * Returns how many bytes of a file are not in holes, which is about what it takes on the disk.
    */
   public static long dataBytes(Path file) throws IOException {
-    long data = dataOf(file).stream().mapToLong(Data::bytes).sum();
+    long data = reportedData(file).stream().mapToLong(Data::bytes).sum();
     return Math.min(data, Files.size(file)); // the extents of a directory mean nothing
   }
 
-  private static List<Data> dataOf(Path file) throws IOException {
+  /** Takes the file system's word, and reads nothing. */
+  private static List<Data> reportedData(Path file) throws IOException {
     FileVersion version = FileVersion.strict(file);
     List<Data> data = KNOWN_DATA.get(version);
     if (data != null) {
       return data;
     }
     Instant settled = Clock.systemUTC().instant().minus(SETTLED);
-    data = findData(file);
+    data = findDataOrAll(file, /* trustsHoles= */ true);
     if (data.size() <= MAX_KNOWN_PARTS && version.time().toInstant().isBefore(settled)) {
       if (KNOWN_DATA.size() >= MAX_KNOWN_FILES) {
         KNOWN_DATA.clear();
@@ -270,19 +272,29 @@ public final class SparseFiles {
    * those cannot be detected. Use it only to skip zeros.
    */
   public static List<Data> findData(Path file) throws IOException {
+    return findDataOrAll(file, DiskStat.hasTrueHoles(file));
+  }
+
+  private static List<Data> findDataOrAll(Path file, boolean trustsHoles) throws IOException {
     try {
-      return findData(file, count -> count <= MAX_PARTS).ranges();
+      return findData(file, count -> count <= MAX_PARTS, trustsHoles).ranges();
     } catch (IOException e) {
       return List.of(new Data(0, Files.size(file)));
     }
   }
 
   /**
-   * Finds a file's data ranges, or throws if holes cannot be detected.
+   * Finds a file's data ranges, or throws if holes cannot be detected. Reads the holes, unless the
+   * file system is known to report them correctly.
    *
    * @param mayHold whether there is memory for this many ranges
    */
   public static BoundedRanges findData(Path file, IntPredicate mayHold) throws IOException {
+    return findData(file, mayHold, DiskStat.hasTrueHoles(file));
+  }
+
+  private static BoundedRanges findData(Path file, IntPredicate mayHold, boolean trustsHoles)
+      throws IOException {
     BoundedRanges found = new BoundedRanges(mayHold);
     scan(
         file,
@@ -291,7 +303,36 @@ public final class SparseFiles {
           found.add(range);
           return range.end();
         });
+    return trustsHoles ? found : withDataInHoles(file, found, mayHold);
+  }
+
+  /** Reads what lies between the ranges, and adds the blocks that are not zeros. */
+  static BoundedRanges withDataInHoles(Path file, BoundedRanges reported, IntPredicate mayHold)
+      throws IOException {
+    BoundedRanges found = new BoundedRanges(mayHold);
+    ByteBuffer buffer = ByteBuffer.allocate(COPY_BYTES);
+    try (FileChannel in = FileChannel.open(file)) {
+      long at = 0;
+      for (Data range : reported.ranges()) {
+        addNonZeros(in, new Data(at, range.start()), buffer, found);
+        found.add(range);
+        at = range.end();
+      }
+      addNonZeros(in, new Data(at, in.size()), buffer, found);
+    }
     return found;
+  }
+
+  private static void addNonZeros(FileChannel in, Data hole, ByteBuffer buffer, BoundedRanges found)
+      throws IOException {
+    for (long at = hole.start(); at < hole.end(); at += COPY_BYTES) {
+      buffer.clear().limit((int) Math.min(COPY_BYTES, hole.end() - at));
+      if (!fill(in, buffer, at)) {
+        throw new EOFException("the file has shrunk while it was read");
+      }
+      withoutZeros(
+          buffer.flip(), at, (data, start) -> found.add(new Data(start, start + data.remaining())));
+    }
   }
 
   /** Returns false only if the offset is in a hole, or beyond the end. */

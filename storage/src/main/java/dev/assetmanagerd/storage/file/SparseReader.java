@@ -52,7 +52,8 @@ public final class SparseReader implements SparseChannel {
     BasicFileAttributes before = Files.readAttributes(path, BasicFileAttributes.class);
     FileChannel file = FileChannel.open(path, options);
     boolean large = before.isRegularFile() && before.size() >= MIN_FILE_BYTES;
-    return new SparseReader(file, large ? descriptor(path, before.fileKey()) : null, offset);
+    boolean skipsHoles = large && DiskStat.hasTrueHoles(path);
+    return new SparseReader(file, skipsHoles ? descriptor(path, before.fileKey()) : null, offset);
   }
 
   /**

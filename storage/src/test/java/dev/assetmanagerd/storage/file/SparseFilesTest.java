@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.file;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +43,32 @@ class SparseFilesTest {
     // This file refuses SEEK_DATA.
     assertThatThrownBy(() -> SparseFiles.findData(Path.of("/proc/self/status"), count -> true))
         .hasMessageContaining("cannot find the holes");
+  }
+
+  @Test
+  void dataThatAFileSystemReportsAsAHoleIsFoundByReading() throws IOException {
+    byte[] bytes = new byte[200 * BLOCK + 5];
+    for (int block : List.of(3, 100, 101, 200)) {
+      bytes[block * BLOCK + 4] = 1;
+    }
+    Path file = Files.write(temp.resolve("file"), bytes);
+    BoundedRanges reported = new BoundedRanges(_ -> true);
+    reported.add(new Data(100 * BLOCK, 101 * BLOCK));
+
+    assertThat(SparseFiles.withDataInHoles(file, reported, _ -> true).ranges())
+        .containsExactly(
+            new Data(3 * BLOCK, 4 * BLOCK),
+            new Data(100 * BLOCK, 102 * BLOCK),
+            new Data(200 * BLOCK, bytes.length));
+  }
+
+  @Test
+  void holesAreTrustedOnlyWhereTheyAreKnownToBeRight() {
+    assertThat(DiskStat.hasTrueHoles(Path.of("/proc"))).isFalse();
+    assertThat(List.of("", "0.8.3-1ubuntu12", "2.0.7-1", "2.1.13-1", "2.2.0-rc3", "2.2.1-1\n"))
+        .noneMatch(DiskStat::zfsHasTrueHoles);
+    assertThat(List.of("2.1.14-1\n", "2.2.2-0ubuntu9", "2.2.10-pve1", "2.3.0-1", "3.0.0"))
+        .allMatch(DiskStat::zfsHasTrueHoles);
   }
 
   @Test
