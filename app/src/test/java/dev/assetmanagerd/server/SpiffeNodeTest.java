@@ -10,6 +10,7 @@ import dev.assetmanagerd.s3server.WorkloadApiServer;
 import dev.assetmanagerd.setup.StartException;
 import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.ConnectionSecurity;
+import dev.assetmanagerd.tls.SpiffeServerIds;
 import dev.assetmanagerd.tls.TestAuthority;
 import dev.assetmanagerd.tls.TlsIdentity;
 import io.grpc.ManagedChannel;
@@ -23,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
@@ -39,8 +41,9 @@ import picocli.CommandLine;
 @Tag("slow")
 class SpiffeNodeTest {
   private static final String PREFIX = "UNKEY_ASSETMANAGERD_";
-  private static final String NODE = "spiffe://example/assetmanagerd";
+  private static final String NODE = "spiffe://example/service/assetmanagerd";
   private static final String CLIENT = "spiffe://example/client";
+  private static final SpiffeServerIds ANY_SERVER = new SpiffeServerIds("IDS", List.of("/*"));
   private static final Duration HOUR = Duration.ofHours(1);
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
@@ -74,7 +77,7 @@ class SpiffeNodeTest {
       assertThat(ask(port, as("spiffe://other/assetmanagerd")))
           .as("another trust domain of the same authority")
           .isEqualTo(Status.Code.UNAVAILABLE);
-      assertThat(ask(port, ClientTls.ofTrustDomain(stranger())))
+      assertThat(ask(port, ClientTls.ofSpiffe(stranger(), ANY_SERVER)))
           .as("another authority")
           .isEqualTo(Status.Code.UNAVAILABLE);
       assertThat(ask(port, ConnectionSecurity.PLAIN)).as("plain text").isNotEqualTo(Status.Code.OK);
@@ -169,6 +172,22 @@ class SpiffeNodeTest {
   }
 
   @Test
+  void commandLineTakesNoOtherWorkloadForANode() throws Exception {
+    agent.start().issue("spiffe://example/service/other", HOUR);
+    node.launch();
+    String endpoint = "--endpoint=127.0.0.1:" + node.port;
+    String socket = "--spiffe-socket=" + agent.socket();
+
+    assertThat(ProgramRun.of("asset", "list", endpoint, socket).text())
+        .contains("spiffe://example/service/other", "--spiffe-server-ids");
+
+    String file = "--contexts-file=" + directory.resolve("contexts.yaml");
+    String ids = "--spiffe-server-ids=/service/a,spiffe://example/service/other";
+    var _ = ProgramRun.of("context", "set", "c", file, endpoint, socket, ids);
+    assertThat(ProgramRun.of("asset", "list", file, "--context=c").exitCode()).isZero();
+  }
+
+  @Test
   void variablesOfTheSingleNodeDaemonStartANodeThatPointsToItsData() throws Exception {
     agent.start().issue(NODE, HOUR);
     Path database = Files.writeString(directory.resolve("old assets.db"), "old");
@@ -216,7 +235,8 @@ class SpiffeNodeTest {
   }
 
   private ConnectionSecurity as(String id) throws Exception {
-    return ClientTls.ofTrustDomain(authority.identity(WorkloadApiServer.svid(authority, id, HOUR)));
+    return ClientTls.ofSpiffe(
+        authority.identity(WorkloadApiServer.svid(authority, id, HOUR)), ANY_SERVER);
   }
 
   private TlsIdentity stranger() throws Exception {

@@ -33,10 +33,12 @@ import picocli.CommandLine.Option;
 /** The file in which a user keeps how to connect to each cluster. */
 public final class ConnectionContexts {
   public static final String ENDPOINT = "endpoint";
+  public static final String SERVER_IDS = "spiffe-server-ids";
 
-  /** What a context can set. Each is the name of an option, and all but the first are files. */
+  /** What a context can set. Each is the name of an option, and all but the first two are files. */
   public static final ImmutableList<String> KEYS =
-      ImmutableList.of(ENDPOINT, "tls-ca", "tls-cert", "tls-key", "spiffe-socket", "token-file");
+      ImmutableList.of(
+          ENDPOINT, SERVER_IDS, "tls-ca", "tls-cert", "tls-key", "spiffe-socket", "token-file");
 
   private static final String CURRENT = "current-context";
   private static final String CONTEXTS = "contexts";

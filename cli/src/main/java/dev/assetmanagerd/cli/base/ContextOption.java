@@ -55,9 +55,11 @@ final class ContextOption {
         command
             .findOption("--" + key)
             .setValue(
-                key.equals(ConnectionContexts.ENDPOINT)
-                    ? List.of(value)
-                    : value.isEmpty() ? Path.of("") : contexts.resolve(value));
+                switch (key) {
+                  case ConnectionContexts.ENDPOINT -> List.of(value);
+                  case ConnectionContexts.SERVER_IDS -> value;
+                  default -> value.isEmpty() ? Path.of("") : contexts.resolve(value);
+                });
       }
     }
   }

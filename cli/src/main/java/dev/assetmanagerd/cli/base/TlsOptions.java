@@ -1,9 +1,11 @@
 package dev.assetmanagerd.cli.base;
 
+import com.google.common.base.Splitter;
 import dev.assetmanagerd.client.Credentials;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.SpiffeEndpoint;
+import dev.assetmanagerd.tls.SpiffeServerIds;
 import dev.assetmanagerd.tls.TlsFiles;
 import dev.assetmanagerd.tls.TlsFiles.Source;
 import java.nio.file.Path;
@@ -12,6 +14,10 @@ import picocli.CommandLine.Option;
 
 /** Options for TLS, and for the certificate or token that identifies the caller. */
 final class TlsOptions {
+  /** The IDs that the manual gives nodes and agents. */
+  private static final String SERVER_IDS =
+      "/service/assetmanagerd,/node/*,/service/assetmanagerd-agent,/agent/*";
+
   @Option(
       names = "--tls-cert",
       paramLabel = "FILE",
@@ -51,6 +57,18 @@ final class TlsOptions {
         "Default: the environment variable ASSETMANAGERD_SPIFFE_SOCKET."
       })
   private Path spiffeSocket = Path.of("");
+
+  @Option(
+      names = "--spiffe-server-ids",
+      paramLabel = "IDS",
+      defaultValue = "${env:ASSETMANAGERD_SPIFFE_SERVER_IDS:-}",
+      description = {
+        "The SPIFFE IDs of the nodes and agents, separated by commas. A path is enough in your own trust domain.",
+        "Default: the environment variable ASSETMANAGERD_SPIFFE_SERVER_IDS, else "
+            + SERVER_IDS
+            + "."
+      })
+  private String serverIds = "";
 
   @Option(
       names = "--spiffe-endpoint",
@@ -99,7 +117,11 @@ final class TlsOptions {
         throw new IllegalArgumentException(
             "--spiffe-socket cannot be combined with the --tls- options");
       }
-      return Credentials.fromSpiffe(new Source("--spiffe-socket", spiffeSocket.toAbsolutePath()));
+      List<String> ids =
+          Splitter.on(',').trimResults().splitToList(serverIds.isBlank() ? SERVER_IDS : serverIds);
+      return Credentials.fromSpiffe(
+          new Source("--spiffe-socket", spiffeSocket.toAbsolutePath()),
+          new SpiffeServerIds("--spiffe-server-ids", ids));
     }
     if (!isSet(certificate) && !isSet(key)) {
       return isSet(authorities)

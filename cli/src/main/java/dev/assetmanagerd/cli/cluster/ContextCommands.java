@@ -99,6 +99,12 @@ public final class ContextCommands {
         description = "Socket of the SPIFFE Workload API.")
     private @Nullable String socket;
 
+    @Option(
+        names = "--spiffe-server-ids",
+        paramLabel = "IDS",
+        description = "The SPIFFE IDs of the nodes and agents, separated by commas.")
+    private @Nullable String serverIds;
+
     @Option(names = "--token-file", paramLabel = "FILE", description = "File with an access token.")
     private @Nullable String token;
 
@@ -119,6 +125,10 @@ public final class ContextCommands {
           new LinkedHashMap<>(contexts.names().contains(name) ? contexts.get(name) : Map.of());
       if (!endpoints.isEmpty()) {
         settings.put(ConnectionContexts.ENDPOINT, String.join(",", endpoints));
+      }
+      if (serverIds != null) {
+        settings.put(ConnectionContexts.SERVER_IDS, serverIds);
+        settings.remove(ConnectionContexts.SERVER_IDS, "");
       }
       setFile(settings, "tls-ca", authorities);
       setFile(settings, "tls-cert", certificate);

@@ -4,6 +4,7 @@ import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.ClientTls;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import dev.assetmanagerd.tls.SpiffeIdentity;
+import dev.assetmanagerd.tls.SpiffeServerIds;
 import dev.assetmanagerd.tls.TlsFileException;
 import dev.assetmanagerd.tls.TlsFiles;
 import dev.assetmanagerd.tls.WorkloadApiException;
@@ -36,9 +37,9 @@ public final class Credentials {
   }
 
   /** Mutual TLS with an identity from the SPIFFE Workload API. */
-  public static ConnectionSecurity fromSpiffe(TlsFiles.Source socket) {
+  public static ConnectionSecurity fromSpiffe(TlsFiles.Source socket, SpiffeServerIds servers) {
     try (SpiffeIdentity source = SpiffeIdentity.open(socket, AGENT_TIMEOUT, Clock.systemUTC())) {
-      return ClientTls.ofTrustDomain(source.current());
+      return ClientTls.ofSpiffe(source.current(), servers);
     } catch (WorkloadApiException e) {
       throw new IllegalArgumentException(e.getMessage(), e);
     }

@@ -50,15 +50,14 @@ public final class ClientTls {
     }
   }
 
-  /**
-   * Mutual TLS that accepts every server of the client's own trust domain, whatever its host name.
-   */
-  public static ConnectionSecurity ofTrustDomain(TlsIdentity identity) {
+  /** Mutual TLS that accepts the servers with these IDs, whatever their host names. */
+  public static ConnectionSecurity ofSpiffe(TlsIdentity identity, SpiffeServerIds servers) {
     return new NodeTls(
             new Constant(identity),
-            PeerCertificateRules.byTrustDomain(identity.certificate()),
-            List.of("TLSv1.3", "TLSv1.2"))
-        .toNodes();
+            PeerCertificateRules.bySpiffeId(identity.certificate(), List.of()),
+            List.of("TLSv1.3", "TLSv1.2"),
+            /* ofNode= */ false)
+        .to(servers);
   }
 
   private record Constant(TlsIdentity current) implements TlsIdentitySource {

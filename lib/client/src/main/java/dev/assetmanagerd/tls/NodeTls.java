@@ -17,6 +17,7 @@ import java.security.cert.CertificateExpiredException;
 import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.X509ExtendedKeyManager;
@@ -105,15 +106,28 @@ public final class NodeTls implements AutoCloseable {
         .build();
   }
 
-  private void take(TlsIdentity identity) {
+  private AdvancedTlsX509TrustManager trustingOnly(SpiffeServerIds ids) {
     try {
-      // Authorities come before the key, so that peers with new certificates are never refused.
-      X509Certificate[] authorities = identity.authorities().toArray(X509Certificate[]::new);
-      nodes.updateTrustCredentials(authorities);
-      known.updateTrustCredentials(authorities);
+      AdvancedTlsX509TrustManager servers = trusting(server -> rules.requireServer(server, ids));
+      source.follow(identity -> takeAuthorities(servers, identity));
+      return servers;
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("TLS cannot be set up: " + e, e);
+    }
+  }
+
+  private static void takeAuthorities(AdvancedTlsX509TrustManager trust, TlsIdentity identity) {
+    try {
+      trust.updateTrustCredentials(identity.authorities().toArray(X509Certificate[]::new));
     } catch (IOException | GeneralSecurityException e) {
       throw new IllegalStateException("authorities that could be read cannot be used", e);
     }
+  }
+
+  private void take(TlsIdentity identity) {
+    // Authorities come before the key, so that peers with new certificates are never refused.
+    takeAuthorities(nodes, identity);
+    takeAuthorities(known, identity);
     keys.updateIdentityCredentials(
         identity.chain().toArray(X509Certificate[]::new), identity.key());
     OwnCertificateCheck.objection(identity, rules)
@@ -147,6 +161,11 @@ public final class NodeTls implements AutoCloseable {
   /** Connections to any server of a trusted authority. */
   public ConnectionSecurity toKnown() {
     return trustingServers(known);
+  }
+
+  /** Connections to the servers with these IDs. */
+  ConnectionSecurity to(SpiffeServerIds ids) {
+    return trustingServers(trustingOnly(ids));
   }
 
   /** The accepted versions of TLS. */
@@ -191,6 +210,18 @@ public final class NodeTls implements AutoCloseable {
     if (!rules.byHost()) {
       context.endpointIdentificationAlgorithm(null);
     }
+  }
+
+  /** Configures a client that, with SPIFFE, accepts only the servers with these IDs. */
+  public Consumer<SslContextBuilder> clientOf(SpiffeServerIds ids) {
+    if (rules.byHost()) {
+      return this::client;
+    }
+    AdvancedTlsX509TrustManager servers = trustingOnly(ids);
+    return context -> {
+      client(context);
+      context.trustManager(servers);
+    };
   }
 
   /** TLS for HTTP servers and clients. It trusts every certificate of the authorities. */

@@ -46,16 +46,6 @@ public final class PeerCertificateRules {
         new NodeCertificateNames(nodes.isEmpty() ? List.of(id) : nodes), domainOf(id));
   }
 
-  /**
-   * Rules for SPIFFE that accept everybody in the trust domain as a node.
-   *
-   * @throws IllegalArgumentException when the certificate has no SPIFFE ID
-   */
-  public static PeerCertificateRules byTrustDomain(X509Certificate own) {
-    Optional<NodeCertificateNames> domain = domainOf(spiffeId(own));
-    return new PeerCertificateRules(domain.orElseThrow(), domain);
-  }
-
   private static String spiffeId(X509Certificate own) {
     List<String> uris = NodeCertificateNames.uris(own);
     if (uris.size() != 1 || !uris.getFirst().startsWith("spiffe://")) {
@@ -66,8 +56,11 @@ public final class PeerCertificateRules {
   }
 
   private static Optional<NodeCertificateNames> domainOf(String id) {
-    return Optional.of(
-        new NodeCertificateNames(List.of("spiffe://" + URI.create(id).getRawAuthority() + "/*")));
+    return Optional.of(new NodeCertificateNames(List.of(trustDomain(id) + "/*")));
+  }
+
+  private static String trustDomain(String id) {
+    return "spiffe://" + URI.create(id).getRawAuthority();
   }
 
   /** Whether a server's certificate must match its host name. */
@@ -88,6 +81,17 @@ public final class PeerCertificateRules {
   void requireNode(X509Certificate certificate) throws CertificateException {
     requireKnown(certificate);
     nodes.require(certificate);
+  }
+
+  /**
+   * With SPIFFE, fails unless a certificate of a trusted authority has one of the IDs. With files,
+   * the host name identifies a server.
+   */
+  void requireServer(X509Certificate certificate, SpiffeServerIds ids) throws CertificateException {
+    requireKnown(certificate);
+    if (!byHost()) {
+      ids.require(certificate, trustDomain(spiffeId(certificate))); // it is in our own domain
+    }
   }
 
   /**

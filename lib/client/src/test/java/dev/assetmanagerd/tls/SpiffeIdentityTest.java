@@ -125,8 +125,8 @@ class SpiffeIdentityTest {
   @Test
   void certificateOfAnAuthorityIdentifiesNoPeer() throws Exception {
     PeerCertificateRules rules =
-        PeerCertificateRules.byTrustDomain(
-            WorkloadApiServer.svid(authority, ID, HOUR).getCertificate());
+        PeerCertificateRules.bySpiffeId(
+            WorkloadApiServer.svid(authority, ID, HOUR).getCertificate(), List.of());
     X509Certificate signing =
         authority
             .issue(c ->
