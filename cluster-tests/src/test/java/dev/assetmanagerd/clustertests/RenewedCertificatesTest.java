@@ -164,7 +164,7 @@ final class RenewedCertificatesTest {
     return authority.issue(certificate ->
         certificate
             .subject("CN=builderd")
-            .addSanUriName(URI.create("spiffe://cluster.test/builderd")));
+            .addSanUriName(URI.create("spiffe://cluster.test/service/builderd")));
   }
 
   private static Map<String, Long> terms(TestCluster cluster) {

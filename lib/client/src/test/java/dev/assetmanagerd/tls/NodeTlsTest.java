@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.linecorp.armeria.client.ClientFactory;
+import com.linecorp.armeria.client.ClientTlsConfig;
 import com.linecorp.armeria.client.WebClient;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerTlsConfig;
+import dev.assetmanagerd.s3server.WorkloadApiServer;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -23,6 +25,7 @@ import io.netty.pkitesting.CertificateBuilder;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.security.cert.X509Certificate;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -147,6 +150,42 @@ class NodeTlsTest {
             authority.issue(c -> TestAuthority.NODE.apply(c).addExtendedKeyUsageServerAuth()));
     assertThat(OwnCertificateCheck.objection(serverOnly, NODES).orElseThrow())
         .contains("TLS client authentication");
+  }
+
+  @Test
+  void spiffeClientCallsOnlyTheServerThatItMeans() throws Exception {
+    var ids = new SpiffeServerIds("IDS", List.of("/service/builderd"));
+    NodeTls node = spiffe(new Settable(workload("/service/assetmanagerd")));
+    Settable listener = new Settable(workload("/service/other"));
+    try (Server server = echo(spiffe(listener));
+        ClientFactory connections =
+            ClientFactory.builder()
+                .tlsProvider(
+                    node.provider(),
+                    ClientTlsConfig.builder().tlsCustomizer(node.clientOf(ids)).build())
+                .build()) {
+      server.start().join();
+      WebClient http =
+          WebClient.builder("https://127.0.0.1:" + server.activeLocalPort())
+              .factory(connections)
+              .build();
+
+      assertThatThrownBy(() -> http.get("/").aggregate().join())
+          .hasStackTraceContaining("the server has the SPIFFE ID spiffe://example/service/other");
+
+      listener.set(workload("/service/builderd"));
+      assertThat(http.get("/").aggregate().join().status().isSuccess()).isTrue();
+    }
+  }
+
+  private TlsIdentity workload(String path) throws Exception {
+    return authority.identity(
+        WorkloadApiServer.svid(authority, "spiffe://example" + path, Duration.ofHours(1)));
+  }
+
+  private static NodeTls spiffe(Settable own) {
+    return new NodeTls(
+        own, PeerCertificateRules.bySpiffeId(own.current().certificate(), List.of()), NEWEST);
   }
 
   private TlsIdentity identity(String subject) throws Exception {

@@ -3,6 +3,7 @@ package dev.assetmanagerd.config;
 import dev.assetmanagerd.settings.BuildSettings;
 import java.net.URI;
 import java.time.Duration;
+import java.util.List;
 
 /** The options for automatic builds. */
 public final class BuilderdOptions {
@@ -22,6 +23,12 @@ public final class BuilderdOptions {
           .help(
               "URL of builderd. Every node must be able to reach it, because every node can become"
                   + " the leader.");
+
+  public static final Option<List<String>> BUILDERD_SPIFFE_IDS =
+      ALL.add("BUILDERD_SPIFFE_IDS", OptionTypes.SPIFFE_IDS, "/service/builderd")
+          .help(
+              "With SPIFFE, the IDs that builderd may have. A path is enough in this node's own"
+                  + " trust domain.");
 
   public static final Option<Duration> BUILDERD_TIMEOUT =
       ALL.add("BUILDERD_TIMEOUT", OptionTypes.DURATION, "30m")

@@ -9,6 +9,7 @@ import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.text.DurationText;
 import dev.assetmanagerd.text.SizeText;
 import dev.assetmanagerd.tls.NodeCertificateNames;
+import dev.assetmanagerd.tls.SpiffeServerIds;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -171,6 +172,11 @@ final class OptionTypes {
           "names",
           "DNS names or *.name, IP addresses, or URIs, which may end in /*, separated by commas",
           text -> list(text, item -> checked(item, NodeCertificateNames::isName)));
+  static final OptionType<List<String>> SPIFFE_IDS =
+      new OptionType<>(
+          "names",
+          "SPIFFE IDs or their paths, which may end in /*, separated by commas",
+          text -> list(text, item -> checked(item, SpiffeServerIds::isId)));
   static final OptionType<String> TLS_VERSION =
       new OptionType<>("1.2 or 1.3", "1.2 or 1.3", text -> matching(TLS_VERSIONS, text));
 

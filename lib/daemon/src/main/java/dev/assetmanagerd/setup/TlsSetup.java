@@ -8,6 +8,7 @@ import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.client.Endpoint;
 import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.AgentOptions;
+import dev.assetmanagerd.config.BuilderdOptions;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.Option;
@@ -21,17 +22,21 @@ import dev.assetmanagerd.tls.NodeCertificateNames;
 import dev.assetmanagerd.tls.NodeTls;
 import dev.assetmanagerd.tls.PeerCertificateRules;
 import dev.assetmanagerd.tls.SpiffeIdentity;
+import dev.assetmanagerd.tls.SpiffeServerIds;
 import dev.assetmanagerd.tls.TlsFileException;
 import dev.assetmanagerd.tls.TlsFiles;
 import dev.assetmanagerd.tls.TlsIdentity;
 import dev.assetmanagerd.tls.TlsIdentitySource;
 import dev.assetmanagerd.tls.WorkloadApiException;
+import io.netty.handler.ssl.SslContextBuilder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,12 +50,14 @@ public final class TlsSetup implements AutoCloseable {
 
   private static final String NEWEST = "TLSv1.3";
 
+  private final NodeConfig config;
   private final Optional<NodeTls> tls;
   private final AccessControlSetup access;
   private final boolean certificateOptional;
 
   private TlsSetup(Optional<NodeTls> tls, NodeConfig config, Scheduler scheduler)
       throws StartException {
+    this.config = config;
     this.tls = tls;
     this.access = new AccessControlSetup(config, tls, scheduler);
     // With files, clients of the single-node daemon have no certificate. A failed handshake could
@@ -227,13 +234,23 @@ public final class TlsSetup implements AutoCloseable {
 
   /** Creates clients for other services; they use TLS if the URL says https. */
   public ClientFactory toServices() {
+    return clients(own -> own::client);
+  }
+
+  /** Like {@link #toServices}, but with SPIFFE no other workload can pose as builderd. */
+  public ClientFactory toBuilderd() {
+    Option<List<String>> ids = BuilderdOptions.BUILDERD_SPIFFE_IDS;
+    return clients(own -> own.clientOf(new SpiffeServerIds(ids.variable(), config.get(ids))));
+  }
+
+  private ClientFactory clients(Function<NodeTls, Consumer<SslContextBuilder>> customizer) {
     if (tls.isEmpty()) {
       return ClientFactory.builder().build();
     }
     return ClientFactory.builder()
         .tlsProvider(
             tls.get().provider(),
-            ClientTlsConfig.builder().tlsCustomizer(tls.get()::client).build())
+            ClientTlsConfig.builder().tlsCustomizer(customizer.apply(tls.get())).build())
         .build();
   }
 

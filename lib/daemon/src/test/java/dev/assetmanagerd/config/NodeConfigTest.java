@@ -200,6 +200,7 @@ class NodeConfigTest {
     all.put("BUILDERD_ENABLED", "0");
 
     all.put("BUILDERD_ENDPOINT", "http://b:1");
+    all.put("BUILDERD_SPIFFE_IDS", "/builder/*");
     all.put("BUILDERD_TIMEOUT", "17m");
     all.put("BUILDERD_AUTO_REGISTER", "F");
     all.put("BUILDERD_MAX_RETRIES", "0");
