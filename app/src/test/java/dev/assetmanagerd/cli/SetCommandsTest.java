@@ -3,9 +3,12 @@ package dev.assetmanagerd.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 class SetCommandsTest {
@@ -86,6 +91,28 @@ class SetCommandsTest {
     cli.refuses("set upload " + out, 2, "\"a\" is missing");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void downloadKeepsADiskThatAVmHasWrittenTo(boolean packed) throws IOException {
+    Files.writeString(in.resolve("disk"), "image");
+    String id = cli.ok("set upload " + in + " -o name --packed=" + packed);
+    String download = "set download " + id + " --to " + out;
+    cli.ok(download);
+    Files.delete(out.resolve("a"));
+
+    try (FileChannel vmm = FileChannel.open(out.resolve("disk"), StandardOpenOption.WRITE)) {
+      cli.ok(download);
+      assertThat(out.resolve("a")).hasSameBinaryContentAs(in.resolve("a"));
+      assertThat(out.resolve("a.part")).hasSameBinaryContentAs(in.resolve("a.part"));
+      vmm.write(StandardCharsets.UTF_8.encode("guest"));
+    }
+    Files.delete(out.resolve("a"));
+
+    cli.refuses(download, 5, "disk", "is not overwritten");
+    assertThat(out.resolve("disk")).hasContent("guest");
+    assertThat(out.resolve("a")).doesNotExist();
+  }
+
   @Test
   void blocksOfTheBaseAreNotSent() throws IOException {
     byte[] bytes = new byte[5 << 20];
@@ -128,6 +155,24 @@ class SetCommandsTest {
     cli.ok("set upload " + vm + " --snapshot --id paused");
     assertThat(cli.ok("set get paused -o name").lines()).containsExactly("d", "e", "f");
     assertThat(cli.ok("set get paused")).contains("monitor=q").doesNotContain("empty");
+  }
+
+  @Test
+  void memoryWithHolesIsNoSnapshotUnlessTheUserSaysSo() throws IOException {
+    for (String name : List.of("disk", "memory")) {
+      try (var file = new RandomAccessFile(in.resolve(name).toFile(), "rw")) {
+        file.write(1);
+        file.setLength(1 << 20);
+      }
+    }
+    String upload = "set upload " + in + " --snapshot";
+
+    cli.refuses(upload, 2, "\"memory\" has holes", "--assume-consistent");
+    cli.refuses(upload + " --packed", 2, "\"memory\" has holes");
+    cli.ok(upload + " --assume-consistent");
+
+    Files.write(in.resolve("memory"), new byte[1 << 20]);
+    cli.ok(upload);
   }
 
   @Test
