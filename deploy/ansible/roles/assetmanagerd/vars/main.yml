@@ -97,6 +97,7 @@ assetmanagerd__cli_tls:
   disabled: {}
   spiffe:
     ASSETMANAGERD_SPIFFE_SOCKET: "{{ assetmanagerd_spiffe_socket }}"
+    ASSETMANAGERD_SPIFFE_SERVER_IDS: "{{ assetmanagerd_tls_peer_names | join(',') }}"
   file:
     ASSETMANAGERD_TLS_CERT: "{{ assetmanagerd__etc }}/operator/operator.crt"
     ASSETMANAGERD_TLS_KEY: "{{ assetmanagerd__etc }}/operator/operator.key"

@@ -116,7 +116,7 @@ record NodeFeatures(
     SignatureCheck signatures = SignaturePolicyLoader.open(config, node.scheduler(), parts);
     signatures.registerMetrics(node.meters());
     var registrar = new LeaderAssetRegistrar(node.registry(), blobs, copies, signatures, assets);
-    var builderd = parts.add(new LazyClientFactory(resources.security()::toServices));
+    var builderd = parts.add(new LazyClientFactory(resources.security()::toBuilderd));
     BuildWaiter builds =
         BuildFeature.start(
             node,
