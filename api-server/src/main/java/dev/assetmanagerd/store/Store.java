@@ -31,6 +31,10 @@ public record Store(
     return "assetmanagerd-store-" + moveId;
   }
 
+  public static boolean isMarker(String location) {
+    return location.startsWith(marker(""));
+  }
+
   public boolean isTargetOf(String moveId) throws IOException {
     return blobs.stat(marker(moveId)).isPresent();
   }

@@ -14,9 +14,10 @@ import dev.assetmanagerd.registry.table.blob.BlobUsers;
 import dev.assetmanagerd.registry.table.blob.BlobUsers.Users;
 import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
+import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.Sha256;
-import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
 import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.store.Store;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Comparator;
@@ -61,15 +62,22 @@ final class StoreUsage {
   /**
    * @param check throws if the listing must stop
    */
-  GetStoreUsageResponse of(StoreMetadataFiles store, Runnable check) throws IOException {
-    try (Stream<BlobStat> files = store.wholeStore()) {
+  GetStoreUsageResponse of(BlobStore store, Runnable check) throws IOException {
+    IndirectlyUsedFiles indirect = new IndirectlyUsedFiles(registry, store, check);
+    try (Stream<BlobStat> files = store.files().wholeStore()) {
       for (var batches = Iterators.partition(files.iterator(), BATCH); batches.hasNext(); ) {
         check.run();
         List<BlobStat> batch = batches.next();
         List<Key> keys =
-            registry.readLocal(view -> batch.stream().map(file -> keyOf(view, file)).toList());
+            registry.readLocal(
+                view -> batch.stream().map(file -> keyOf(view, file.location())).toList());
         for (int i = 0; i < batch.size(); i++) {
-          add(keys.get(i), batch.get(i).sizeBytes());
+          Key key = keys.get(i);
+          // Operators delete foreign files by hand, so none of them may be needed.
+          if (key.kind() == Kind.KIND_FOREIGN) {
+            key = indirect.locationOf(batch.get(i).location()).map(this::keyOf).orElse(key);
+          }
+          add(key, batch.get(i).sizeBytes());
         }
       }
     } catch (UncheckedIOException e) {
@@ -106,8 +114,11 @@ final class StoreUsage {
     part.setBytes(part.getBytes() + bytes).setFiles(part.getFiles() + 1);
   }
 
-  private Key keyOf(RegistryView view, BlobStat file) {
-    String name = file.location();
+  private Key keyOf(String location) {
+    return registry.readLocal(view -> keyOf(view, location));
+  }
+
+  private Key keyOf(RegistryView view, String name) {
     if (name.startsWith(".")) {
       return new Key(UploadPartStore.isOfUpload(name) ? Kind.KIND_UPLOADS : Kind.KIND_METADATA);
     }
@@ -145,6 +156,9 @@ final class StoreUsage {
     }
     if (view.blobs().isCondemned(backend, location)) {
       return Kind.KIND_BEING_DELETED;
+    }
+    if (Store.isMarker(location)) {
+      return Kind.KIND_METADATA;
     }
     return Sha256.isLocationOfAny(location) ? Kind.KIND_ORPHANS : Kind.KIND_FOREIGN;
   }

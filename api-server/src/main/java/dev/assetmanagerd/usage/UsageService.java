@@ -69,7 +69,7 @@ public final class UsageService {
     try {
       registry.awaitLinearizable();
       return new StoreUsage(registry, backend.get(), label)
-          .of(store.files(), () -> stopUnlessWanted(deadline));
+          .of(store, () -> stopUnlessWanted(deadline));
     } finally {
       listings.release();
     }

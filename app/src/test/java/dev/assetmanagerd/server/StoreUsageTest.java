@@ -10,6 +10,7 @@ import com.google.gson.JsonParser;
 import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.store.Store;
 import dev.assetmanagerd.store.StoreOwnership;
 import java.io.File;
 import java.io.IOException;
@@ -151,6 +152,25 @@ class StoreUsageTest {
     });
     assertThat(run("audit list --id ab/" + "ab".repeat(32) + " -o wide"))
         .containsPattern("anonymous .* condemn_blobs .* a sweep found no asset");
+  }
+
+  @Test
+  void noFileThatIsNeededCountsAsForeign() throws Exception {
+    put("v1/app.img", 11 * KB);
+    put("app.metadata.json", 2 * KB);
+    put("v0/app.img", 9 * KB);
+    put(Store.marker("of-a-move"), KB);
+    if (inBucket) {
+      put("app.img", 11 * KB);
+      s3.deleteObject(request -> request.bucket(bucket).key("store/v1/app.img")).join();
+    } else {
+      Files.createSymbolicLink(node.blobs().resolve("app.img"), Path.of("v1/app.img"));
+    }
+    run("asset register app.img --type rootfs --name app --label team=web");
+
+    assertThat(run("store usage --by team -o csv"))
+        .contains("images,web,2,13000")
+        .containsPattern("foreign,.*,1,9000");
   }
 
   @Test

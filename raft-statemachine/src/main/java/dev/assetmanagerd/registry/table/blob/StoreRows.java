@@ -133,6 +133,11 @@ public final class StoreRows {
     return sql.texts(NEEDED + " LIMIT ?", limit);
   }
 
+  /** A page of those locations, sorted. One with several checksums is repeated. */
+  public List<String> neededLocationsAfter(String location, int limit) {
+    return sql.texts(needed("location > ?1") + " ORDER BY 1 LIMIT ?2", location, limit);
+  }
+
   /** The location and size of the largest blob that a move must copy. Reads all assets. */
   public Optional<Map.Entry<String, Long>> largest() {
     return !exist
