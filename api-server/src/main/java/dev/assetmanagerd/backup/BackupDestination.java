@@ -35,13 +35,22 @@ public record BackupDestination(NonBlobFiles files) implements AutoCloseable {
     files.delete(name(location));
   }
 
+  boolean isDirectory() {
+    return files.url().startsWith("file:");
+  }
+
+  /** Whether a location is in this place. Its file need not exist. */
+  boolean covers(String location) {
+    return location.startsWith(files.url())
+        && BlobLocationSyntax.isPlainName(location.substring(files.url().length()));
+  }
+
   private String name(String location) throws IOException {
     String root = files.url();
-    String name = location.startsWith(root) ? location.substring(root.length()) : "";
-    if (!BlobLocationSyntax.isPlainName(name)) {
+    if (!covers(location)) {
       throw new IOException(location + " is not in the configured place for backups, " + root);
     }
-    return name;
+    return location.substring(root.length());
   }
 
   @Override

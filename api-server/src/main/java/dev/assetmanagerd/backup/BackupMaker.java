@@ -31,6 +31,7 @@ import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.time.Clock;
 import java.time.Duration;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -266,6 +267,9 @@ final class BackupMaker {
   private Backup makeAndVerify(BackupDestination place, long term, Duration keep)
       throws IOException {
     place.files().check();
+    if (place.isDirectory()) {
+      requireEarlierBackup(place);
+    }
     Backup begun =
         registry.begin(place.location(options.fileName("{id}")), keep, OptionalLong.of(term));
     try (BackupWorkDirectory work = BackupWorkDirectory.in(options.work())) {
@@ -275,6 +279,29 @@ final class BackupMaker {
         deleteFile(place, begun, e);
       }
       throw e;
+    }
+  }
+
+  /**
+   * An empty mount point accepts files too. Backups there would be lost with this node, and would
+   * displace the real ones, whose blobs would then be deleted.
+   */
+  private void requireEarlierBackup(BackupDestination place) throws IOException {
+    List<Backup> earlier =
+        registry.known().stream()
+            .filter(backup -> backup.getState() == Backup.State.STATE_COMPLETE)
+            .filter(backup -> backup.getLineage().equals(registry.lineage()))
+            .filter(backup -> place.covers(backup.getLocation()))
+            .toList();
+    for (Backup backup : earlier.reversed()) {
+      if (place.size(backup.getLocation()).isPresent()) {
+        return;
+      }
+    }
+    if (!earlier.isEmpty()) {
+      throw ApiErrors.failedPrecondition(
+          "BACKUP_LOCATION: on the leader, %s has none of the backups that the cluster has made there, such as %s. Mount the directory that all nodes share. If their files are gone for good, run \"assetmanagerd backup forget ID --keep-file\" for each that \"backup list\" shows there"
+              .formatted(place.files().url(), earlier.getLast().getId()));
     }
   }
 

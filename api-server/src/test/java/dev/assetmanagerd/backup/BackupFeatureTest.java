@@ -591,7 +591,7 @@ class BackupFeatureTest {
     }
 
     private void requireAnswer() throws IOException {
-      if (answers.getCount() > 0) {
+      if (asked.getCount() == 0 && answers.getCount() > 0) {
         throw new BlobStoreUnavailableException("backups", "no answer", null);
       }
     }

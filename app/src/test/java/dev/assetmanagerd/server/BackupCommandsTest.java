@@ -35,4 +35,24 @@ class BackupCommandsTest {
 
     assertThat(node.run("backup", "forget", id, "--keep-file")).contains("forgotten");
   }
+
+  @Test
+  void noBackupIsMadeInADirectoryThatLacksAllEarlierOnes() throws Exception {
+    Path kept = Files.createDirectory(directory.resolve("kept"));
+    TestNode node = servers.node(directory);
+    node.set("BACKUP_LOCATION", "file://" + kept).set("BACKUP_INTERVAL", "0s").start();
+    node.run("backup", "create");
+    String id = node.run("backup", "list", "-o", "name").strip();
+
+    Files.move(kept, directory.resolve("unmounted"));
+    Files.createDirectory(kept);
+
+    assertThatThrownBy(() -> node.run("backup", "create"))
+        .hasMessageContainingAll("failed_precondition", "BACKUP_LOCATION", id, "--keep-file");
+    assertThat(kept).isEmptyDirectory();
+
+    node.run("backup", "forget", id, "--keep-file");
+    node.run("backup", "create");
+    assertThat(kept).isNotEmptyDirectory();
+  }
 }
