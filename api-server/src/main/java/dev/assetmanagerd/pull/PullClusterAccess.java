@@ -2,6 +2,7 @@ package dev.assetmanagerd.pull;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetReads;
@@ -10,6 +11,7 @@ import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
+import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.host.files.AssetFiles;
 import dev.assetmanagerd.image.v1.PullAssetRequest;
@@ -132,7 +134,7 @@ record PullClusterAccess(
             term,
             Command.newBuilder()
                 .setTouchAssets(TouchAssets.newBuilder().addAssetIds(asset.getId())));
-    Built built = built(asset.getId()).build();
+    Built built = built(asset).build();
     if (!built.getChannel().isEmpty()) {
       Command.Builder move =
           Command.newBuilder()
@@ -172,18 +174,33 @@ record PullClusterAccess(
                             .setName(old.getName())
                             .setBuildId(old.getBuildId()));
               }
-              register.setBuilt(built(asset.getId()).setMetadata(companion));
+              register.setBuilt(built(asset).setMetadata(companion));
             });
     return transfers.receive(scope, metadata.toBuilder().setId(newId).build(), bytes);
   }
 
   /** A cold move to the present target would stop the channel from being kept warm. */
-  private Built.Builder built(String assetId) {
+  private Built.Builder built(AssetOrBuilder asset) {
+    refuseIfRolledBack(asset.getChecksum());
     Built.Builder built = Built.newBuilder().setChannel(request.getChannel());
     if (request.hasWarm()) {
       return built.setWarmMove(ChannelService.warmMove(request.getWarm()));
     }
-    return isChannelAt(assetId) ? built.clearChannel() : built;
+    return isChannelAt(asset.getId()) ? built.clearChannel() : built;
+  }
+
+  /**
+   * Pulls run on schedules, and the source usually still has the bad image. Its asset may have been
+   * deleted, so the content counts.
+   */
+  private void refuseIfRolledBack(String checksum) {
+    Optional<Move> rollback =
+        registry.readLocal(view -> view.channels().rollbackFrom(request.getChannel(), checksum));
+    if (rollback.isPresent()) {
+      throw ApiErrors.failedPrecondition(
+          "channel: revision %d has rolled %s back from this image, and a pull does not undo a rollback. To release the image again, pull it without a channel, and run \"assetmanagerd channel move\""
+              .formatted(rollback.get().getRevision(), ApiErrors.quoted(request.getChannel())));
+    }
   }
 
   boolean isChannelAt(String assetId) {

@@ -344,6 +344,28 @@ class PullTest extends PullFixture {
   }
 
   @Test
+  void pullDoesNotUndoARollback() {
+    String pull = "asset pull -o name --channel file/nightly " + web.file("/nightly", kernel());
+    String good = run(0, pull).strip();
+    web.file("/nightly", kernel());
+    String bad = run(0, pull).strip();
+    run(0, "channel rollback file/nightly");
+
+    assertThat(run(5, pull)).contains("failed_precondition", "revision 3", "channel move");
+    run(5, pull + " --warm");
+    run(0, "asset delete --force " + bad);
+    run(5, pull);
+    assertThat(run(0, "asset get file/nightly -o name").strip()).isEqualTo(good);
+
+    run(0, "asset undelete " + bad);
+    run(0, "channel move file/nightly " + bad);
+    assertThat(run(0, pull).strip()).isEqualTo(bad);
+    run(0, "channel rollback file/nightly");
+    web.file("/nightly", kernel());
+    assertThat(run(0, pull)).isEqualTo(run(0, "asset get file/nightly -o name"));
+  }
+
+  @Test
   void proxyCarriesPullsUnderTheRulesForHosts() throws Exception {
     assumeTrue(Path.of("/usr/bin/tinyproxy").toFile().exists(), "needs tinyproxy");
     int port = new TestNode(directory.resolve("proxy")).port;

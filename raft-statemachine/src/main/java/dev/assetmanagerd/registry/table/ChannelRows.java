@@ -130,6 +130,21 @@ public final class ChannelRows {
         .findFirst();
   }
 
+  /** A rollback that has undone the channel's latest move to this content. */
+  public Optional<Move> rollbackFrom(String name, String checksum) {
+    List<Move> history = history(name);
+    return history.stream()
+        .filter(move -> move.getChecksum().equals(checksum))
+        .findFirst()
+        .map(Move::getRevision)
+        .flatMap(revision ->
+            history.stream()
+                .filter(move -> move.getRevision() > revision)
+                .filter(
+                    move -> move.getRestoredRevision() > 0 && move.getRestoredRevision() < revision)
+                .findFirst());
+  }
+
   /** The channels that keep an asset, in the order of their roles. */
   public List<Holder> holders(String assetId) {
     return exist
