@@ -1,16 +1,27 @@
 package dev.assetmanagerd.store;
 
 import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.build.DefaultKernel;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.label.v1.LabelServiceGrpc;
+import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.RegistryException;
+import dev.assetmanagerd.search.v1.SearchServiceGrpc;
+import dev.assetmanagerd.set.v1.SetServiceGrpc;
+import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import dev.assetmanagerd.storage.blob.StoreMetadataFiles;
+import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
+import dev.assetmanagerd.watch.v1.WatchServiceGrpc;
 import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
@@ -19,6 +30,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -27,12 +39,29 @@ import org.slf4j.LoggerFactory;
 /**
  * Notices that a new cluster runs on the store of a lost one. Its registry would tell agents that
  * their images do not exist, so it refuses their calls as unavailable, and they keep answering
- * offline. Their reports still pass, because a recovery needs to know which VMs run. Thread-safe.
+ * offline. Their reports still pass, because a recovery needs to know which VMs run. Other clients
+ * are refused the services of assets, so that they try another node: this may be the first node of
+ * a running cluster, which has lost its disk. Thread-safe.
  */
 public final class LostClusterDetector implements ServerInterceptor {
   private static final Logger log = LoggerFactory.getLogger(LostClusterDetector.class);
   private static final Duration INTERVAL = Duration.ofSeconds(2);
   private static final String REPORT = AgentServiceGrpc.getReportMethod().getFullMethodName();
+
+  /** The others administer the cluster, or check themselves that it owns its store. */
+  private static final Set<String> OF_ASSETS =
+      Set.of(
+          AssetManagerServiceGrpc.SERVICE_NAME,
+          dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.SERVICE_NAME,
+          ChannelServiceGrpc.SERVICE_NAME,
+          ImageServiceGrpc.SERVICE_NAME,
+          LabelServiceGrpc.SERVICE_NAME,
+          LeaseServiceGrpc.SERVICE_NAME,
+          SearchServiceGrpc.SERVICE_NAME,
+          SetServiceGrpc.SERVICE_NAME,
+          SignatureServiceGrpc.SERVICE_NAME,
+          TransferServiceGrpc.SERVICE_NAME,
+          WatchServiceGrpc.SERVICE_NAME);
 
   private volatile BooleanSupplier onForeignStore = () -> false;
   private volatile Supplier<Optional<String>> refusal = Optional::empty;
@@ -115,11 +144,12 @@ public final class LostClusterDetector implements ServerInterceptor {
   @Override
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
-    Optional<String> refusal =
+    MethodDescriptor<Q, S> method = call.getMethodDescriptor();
+    boolean misled =
         headers.containsKey(CallHeaders.CLUSTER)
-                && !call.getMethodDescriptor().getFullMethodName().equals(REPORT)
-            ? notice()
-            : Optional.empty();
+            ? !method.getFullMethodName().equals(REPORT)
+            : OF_ASSETS.contains(Objects.requireNonNull(method.getServiceName()));
+    Optional<String> refusal = misled ? notice() : Optional.empty();
     if (refusal.isEmpty()) {
       return next.startCall(call, headers);
     }

@@ -89,6 +89,11 @@ class BackupsInTheStoreTest extends DrillFixture {
         .contains("backup restore store://" + last);
     assertThat(host.start().kernel("kernel")).isEqualTo(kernel);
     ok(release(host, acquire(host, "kernel", "vm")));
+    for (String read : List.of("asset get kernel", "asset list", "channel list", "lease list")) {
+      assertThatThrownBy(() -> node.run(read.split(" ", -1)), read)
+          .hasMessageContainingAll("unavailable", "this cluster is new");
+    }
+    assertThat(node.get(node.port, "/assets/kernel").statusCode()).isEqualTo(503);
     node.runNow("backup-maker");
     assertThat(elsewhere).isEmptyDirectory();
 

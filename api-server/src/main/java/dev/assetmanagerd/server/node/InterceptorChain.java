@@ -62,7 +62,7 @@ final class InterceptorChain {
             new AgentClusterIdCheck(config.clusterId(), config.get(LeaseOptions.CONFINE_HOSTS)),
             // Before anything reads the registry.
             level,
-            // Before an empty registry can tell an agent that its images do not exist.
+            // Before an empty registry can tell a caller that its images do not exist.
             resources.restore(),
             // Before the limits, so that calls that a stopping node refuses do not count.
             gate,
