@@ -139,12 +139,35 @@ final class StoreMover implements LeaderJob {
       }
     }
     synchronized (stores.ending) {
-      if (node.leader().holds(term) && runs(id) && canFinish()) {
-        handover.leavePointer(id);
+      if (node.leader().holds(term) && runs(id) && canFinish() && markSource(id)) {
         registry.proposeInTerm(
             term,
             Command.newBuilder().setMoveStore(MoveStore.newBuilder().setId(id).setFinish(true)));
       }
+    }
+  }
+
+  /**
+   * Returns whether the move may finish. A full or read-only source must not hold the cluster for
+   * ever, but the operator has to learn that it stays unmarked.
+   */
+  private boolean markSource(String id) {
+    try {
+      handover.leavePointer(id);
+      return true;
+    } catch (IOException e) {
+      String problem =
+          "the former store cannot be marked as moved, so a cluster that is restored on it would resume outdated VMs: "
+              + FileText.describe(e);
+      log.warn("{}", problem);
+      if (registry.<Boolean>readLocal(view -> view.store().state().getRunning().getSkipDamaged())) {
+        return true;
+      }
+      failures.put(
+          RECORDS,
+          problem
+              + ". Make it writable, or free some space there. Otherwise run `store move --skip-damaged`, and never recover VMs from that store");
+      return false;
     }
   }
 

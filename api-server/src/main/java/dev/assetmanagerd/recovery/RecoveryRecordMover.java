@@ -133,23 +133,14 @@ public record RecoveryRecordMover(
     return true;
   }
 
-  /**
-   * Call it just before the switch. A full or read-only source must not prevent the move away from
-   * it.
-   */
-  public void leavePointer(String moveId) {
-    try {
-      if (ownership.recorded().isPresent() && ownership.refusal().isEmpty()) {
-        StoreOwnerMarkers.read(source.files())
-            .put(
-                StoreOwnerMarkers.MOVED + moveId,
-                targetName,
-                "The cluster has moved to that store. Keep this file.");
-      }
-    } catch (IOException e) {
-      log.warn(
-          "the former store cannot be marked as moved; never recover VMs from it: {}",
-          e.getMessage());
+  /** Call it just before the switch. */
+  public void leavePointer(String moveId) throws IOException {
+    if (ownership.recorded().isPresent() && ownership.refusal().isEmpty()) {
+      StoreOwnerMarkers.read(source.files())
+          .put(
+              StoreOwnerMarkers.MOVED + moveId,
+              targetName,
+              "The cluster has moved to that store. Keep this file.");
     }
   }
 

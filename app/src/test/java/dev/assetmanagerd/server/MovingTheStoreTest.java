@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.FileModes;
 import dev.assetmanagerd.storage.index.BlockIndex;
+import dev.assetmanagerd.store.StoreOwnerMarkers;
 import dev.assetmanagerd.transfer.v1.WriteUploadHeader;
 import dev.assetmanagerd.transfer.v1.WriteUploadRequest;
 import java.io.IOException;
@@ -172,6 +174,28 @@ class MovingTheStoreTest {
     assertThatThrownBy(
             () -> node.run("asset", "register", "taken", "--name=x", "--type=disk-image"))
         .hasMessageContaining("unavailable");
+  }
+
+  @Test
+  void moveWaitsForConsentIfItCannotMarkTheFormerStore() throws Exception {
+    start(local("blobs"), local("next"));
+    node.awaitMarkedStore();
+    // This holds the move up until its id is known.
+    Path blob = node.blobs().resolve(upload("late", 100));
+    Files.delete(blob);
+    String id =
+        JsonParser.parseString(node.run("store", "move", "--no-wait", "-o", "json"))
+            .getAsJsonObject()
+            .get("moveId")
+            .getAsString();
+    Files.createDirectory(
+        node.blobs().resolve(StoreOwnerMarkers.DIRECTORY + StoreOwnerMarkers.MOVED + id));
+    node.run("asset", "delete", "late", "--now", "--force");
+
+    HostFixture.soon(() ->
+        assertThat(node.run("store", "status"))
+            .contains("moving to", "cannot be marked", "--skip-damaged"));
+    assertThat(node.run("store", "move", "--skip-damaged")).contains("next: configure");
   }
 
   @Test
