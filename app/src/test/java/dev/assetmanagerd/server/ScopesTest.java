@@ -243,6 +243,25 @@ class ScopesTest {
   }
 
   @Test
+  void automaticallyBuiltImageIsNeverShared() throws Exception {
+    String labels = " --type rootfs --name built --label docker_image=private --label build_id=7";
+    upload("root", "built-for-metald" + labels);
+    upload("root", "built-for-web --label team=web" + labels);
+    as("root", 0, "set create --id with-built vmlinux=shared rootfs=built-for-metald");
+
+    as("web", DENIED, "asset download built-for-metald --to /dev/null");
+    as("web", DENIED, "channel move web/built built-for-metald");
+    as("web", DENIED, "asset get with-built");
+    as("api", 4, "asset get --name built");
+    assertThat(as("web", 0, "set list")).doesNotContain("with-built");
+    as("web", 0, "asset get built-for-web");
+
+    as("root", 0, "asset label built-for-metald --remove build_id");
+    as("api", 0, "asset get --name built");
+    as("api", 0, "asset get with-built");
+  }
+
+  @Test
   void importedImageIsNeverShared() throws Exception {
     Path export = directory.resolve("export");
     Path files = Files.createDirectory(directory.resolve("moving"));

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.model;
 
 import com.google.common.base.Splitter;
+import com.google.common.collect.ImmutableList;
 import com.google.common.collect.Maps;
 import com.google.common.escape.Escaper;
 import com.google.common.net.PercentEscaper;
@@ -30,6 +31,13 @@ public record AccessScope(Scope message) {
    * empty for a scope without labels, and is then itself the only label that identifies the scope.
    */
   public static final String MARK = "assetmanagerd.scope";
+
+  /**
+   * Both builders give an automatically built image these labels. It may come from a private
+   * container registry, and metald's query gives it no label of a team, so it is never shared.
+   */
+  public static final ImmutableList<String> KEYS_OF_BUILDS =
+      ImmutableList.of("build_id", "docker_image");
 
   public Map<String, String> labels() {
     return message.getLabelsMap();
@@ -76,7 +84,9 @@ public record AccessScope(Scope message) {
 
   /** Whether these are the labels of the scope's own asset, or of a shared one. */
   public boolean reads(Map<String, String> labels) {
-    return isIn(labels) || Collections.disjoint(labels.keySet(), labels().keySet());
+    return isIn(labels)
+        || (Collections.disjoint(labels.keySet(), labels().keySet())
+            && !labels.keySet().containsAll(KEYS_OF_BUILDS));
   }
 
   public boolean allows(AssetType type) {

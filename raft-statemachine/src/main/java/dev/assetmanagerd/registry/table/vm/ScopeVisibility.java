@@ -58,8 +58,9 @@ public record ScopeVisibility(ReadContext context, AccessScope scope, boolean am
 
   /** Whoever boots a set gets all its members, so it is shared only as far as they are. */
   private String foreignMembers(String set, Function<Object, String> bind) {
-    return "SELECT 1 FROM set_members AS listed WHERE listed.set_id = %s AND %s NOT IN (0, %d)"
-        .formatted(set, score("listed.asset_id", bind), scope.labels().size());
+    return "SELECT 1 FROM set_members AS listed WHERE listed.set_id = %s AND CASE %s WHEN %d THEN FALSE WHEN 0 THEN %s ELSE TRUE END"
+        .formatted(
+            set, score("listed.asset_id", bind), scope.labels().size(), isBuilt("listed.asset_id"));
   }
 
   private String readableSetsWith(String file, Function<Object, String> bind) {
@@ -105,8 +106,21 @@ public record ScopeVisibility(ReadContext context, AccessScope scope, boolean am
   }
 
   private String isOwnOrShared(String id, Function<Object, String> bind) {
-    return "CASE %s WHEN %d THEN TRUE WHEN 0 THEN NOT EXISTS (%s) AND NOT %s ELSE FALSE END"
-        .formatted(score(id, bind), scope.labels().size(), foreignMembers(id, bind), isArchive(id));
+    return "CASE %s WHEN %d THEN TRUE WHEN 0 THEN NOT EXISTS (%s) AND NOT %s AND NOT %s ELSE FALSE END"
+        .formatted(
+            score(id, bind),
+            scope.labels().size(),
+            foreignMembers(id, bind),
+            isArchive(id),
+            isBuilt(id));
+  }
+
+  private static String isBuilt(String id) {
+    return AccessScope.KEYS_OF_BUILDS.stream()
+        .map(key ->
+            "EXISTS (SELECT 1 FROM asset_labels AS held WHERE held.asset_id = %s AND held.key = '%s')"
+                .formatted(id, key))
+        .collect(joining(" AND ", "(", ")"));
   }
 
   /** {@link ImportArchives#isArchive} in SQL. */
