@@ -90,7 +90,7 @@ public final class StoreCommands {
     @Option(
         names = "--skip-damaged",
         description =
-            "Finishes the move even if some blobs are missing or damaged. Their assets become unusable.")
+            "Finishes the move even if some blobs are missing or damaged, or the old store cannot be marked as moved. The assets of such blobs become unusable.")
     private boolean skipDamaged;
 
     @Option(names = "--no-wait", description = "Returns when the move has begun.")

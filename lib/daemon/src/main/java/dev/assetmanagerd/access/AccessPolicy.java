@@ -24,7 +24,7 @@ public record AccessPolicy(List<Entry> entries) {
   public static final String DEFAULT =
       "/service/metald=consumer,/service/builderd=producer,/operator/*=operator,"
           + "/service/assetmanagerd-cli=operator,/service/*-cli=reader,/client/*=reader,"
-          + "anonymous=consumer+producer,/service/assetmanagerd-agent=host";
+          + "anonymous=consumer,/service/assetmanagerd-agent=host";
 
   private static final Pattern SCOPE_START = Pattern.compile("=[A-Za-z+ ]+\\[ *[a-z]+:");
 

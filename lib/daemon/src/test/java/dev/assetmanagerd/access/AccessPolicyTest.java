@@ -64,6 +64,12 @@ class AccessPolicyTest {
   }
 
   @Test
+  void defaultPolicyLetsNoAnonymousCallerUpload() {
+    assertThat(AccessPolicy.parse(AccessPolicy.DEFAULT).anonymousRoles())
+        .containsExactly(Role.CONSUMER);
+  }
+
+  @Test
   void pathMatchesNobodyIfTheNodeHasNoTrustDomain() {
     AccessPolicy policy = AccessPolicy.parse(AccessPolicy.DEFAULT);
     CertificateNames metald = new CertificateNames(List.of("spiffe://example/service/metald"), "");
