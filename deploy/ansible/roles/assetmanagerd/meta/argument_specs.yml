@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: A node of a cluster of assetmanagerd
     description:
-      - Checks the host, installs the package, configures it, founds the cluster or joins it, and waits until the node is ready.
+      - Checks the host, installs the package, configures it, creates the cluster or joins it, and waits until the node is ready.
       - It never restarts a node that runs. Where that is needed it says so, and the playbook C(upgrade) does it, one node at a time.
     options:
       assetmanagerd_cluster_id:

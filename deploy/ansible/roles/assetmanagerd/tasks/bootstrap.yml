@@ -5,7 +5,7 @@
   register: assetmanagerd__data
   loop: [node.json, founding.json]
 
-# Where others are a cluster already, an empty node joins it; where they are none, it founds one with them.
+# An empty node joins the others if they are a cluster already. Otherwise it creates one with them.
 - name: Ask the other hosts for a cluster
   ansible.builtin.command: assetmanagerd cluster members --timeout 20s
   environment: "{{ assetmanagerd__others }}"
