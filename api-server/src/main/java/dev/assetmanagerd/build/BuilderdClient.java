@@ -6,7 +6,6 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import com.linecorp.armeria.client.ClientFactory;
 import com.linecorp.armeria.client.WebClient;
-import com.linecorp.armeria.common.AggregatedHttpResponse;
 import com.linecorp.armeria.common.HttpData;
 import com.linecorp.armeria.common.HttpHeaderNames;
 import com.linecorp.armeria.common.HttpMethod;
@@ -111,7 +110,11 @@ final class BuilderdClient implements Builderd {
             return CompletableFuture.failedFuture(failure);
           }
           CreateBuildRequest.Builder withTenant = request.toBuilder();
-          withTenant.getConfigBuilder().getTenantBuilder().setTenantId(TENANT).setCustomerId(TENANT);
+          withTenant
+              .getConfigBuilder()
+              .getTenantBuilder()
+              .setTenantId(TENANT)
+              .setCustomerId(TENANT);
           return call(
               "CreateBuild", JSON, withTenant.build(), headers, CreateBuildResponse.newBuilder());
         })

@@ -131,10 +131,12 @@ final class AgentBench {
         GrpcLoads atOurs = new GrpcLoads(List.of(ours.leader().apiAddress()))) {
       ComparedLoad before = writes(old, atOld);
       ComparedLoad now = writes(ours, atOurs);
-      // In turns, because a node keeps compiling after its load: whichever came first would be ahead.
+      // In turns, because a node keeps compiling after its load: whichever came first would be
+      // ahead.
       for (int turn = 0; turn < 3; turn++) {
         for (ComparedLoad load : List.of(before, now, now, before)) {
-          var _ = ClosedLoop.run(load.load(), WRITERS, options.warmUp().dividedBy(3), options.settle());
+          var _ =
+              ClosedLoop.run(load.load(), WRITERS, options.warmUp().dividedBy(3), options.settle());
         }
       }
       report.tableHeader(List.of("in flight", "0.4.0, calls/s", "this tree", "× 0.4.0", "failed"));

@@ -146,7 +146,11 @@ record LeaseHandler(Transaction tx) {
       verify(
           tx.leases()
               .grant(
-                  command.getLeaseIds(i), asset, command.getAcquiredBy(), life, !command.getNoUse()));
+                  command.getLeaseIds(i),
+                  asset,
+                  command.getAcquiredBy(),
+                  life,
+                  !command.getNoUse()));
       granted
           .addAssets(asset)
           .addLeases(

@@ -180,7 +180,9 @@ final class PathHandle implements AutoCloseable {
     return tryLease(F_WRLCK);
   }
 
-  /** Whether a process certainly has a regular file open for writing, which rules out a read lease. */
+  /**
+   * Whether a process certainly has a regular file open for writing, which rules out a read lease.
+   */
   boolean hasWriter() {
     return tryLease(F_RDLCK) == VmFile.Use.OPEN;
   }

@@ -32,7 +32,8 @@ public final class PrepareRequestChecks {
     List<String> ids = references(spec.references());
     checkDirectory("target_path", spec.targetPath());
     FieldChecks.text("prepared_for", spec.holder(), FieldChecks.MAX_NAME_CHARS);
-    // A consumer can name any directory and any prepared_for, so neither shows that a VM is its own.
+    // A consumer can name any directory and any prepared_for, so neither shows that a VM is its
+    // own.
     if (spec.replace() && !Caller.current().handlesVms()) {
       throw ErrorReason.DIRECTORY_FORBIDDEN.error(
           "replace: discards the data of a VM, which needs the role snapshotter or operator, but the caller %s has neither; use a new directory, or delete the files yourself"
