@@ -311,7 +311,8 @@ class ConfinedHostTest {
 
     assertThatThrownBy(() -> run(node, "/host/stolen", "asset list"))
         .hasMessageContaining("revoked");
-    run(node, OWNER, "asset list");
+    assertThatThrownBy(() -> run(node, OWNER, "asset list"))
+        .hasMessageContaining("this cluster is new");
   }
 
   @Test
