@@ -97,7 +97,16 @@ class JoiningTest {
     Files.writeString(founder.blobs().resolve("old"), "an image");
     String image = Files.writeString(directory.resolve("new"), "another image").toString();
     founder.launch().awaitReady();
-    founder.run("asset", "register", "old", "--name=old", "--type=disk-image");
+    // Only an import gets an image into such a cluster. Earlier releases also took uploads.
+    String old =
+        """
+        {"assets": [{"asset": {"id": "old", "name": "old", "location": "old", "sizeBytes": 8,
+          "type": "ASSET_TYPE_DISK_IMAGE", "status": "ASSET_STATUS_AVAILABLE",
+          "backend": "STORAGE_BACKEND_LOCAL",
+          "checksum": "a5df3fde7b200c3fa2791144c7e05c5c2bced4c6ad863d3a4cf76c972c1712f9"}}]}
+        """;
+    assertThat(founder.call("assetmanagerd.importer.v1.ImportService/ImportAssets", old).body())
+        .contains("VERDICT_IMPORTED");
     joining.set("CLUSTER_JOIN_AS", "listener").launch().awaitReady();
     Awaitility.await()
         .atMost(SOON)
