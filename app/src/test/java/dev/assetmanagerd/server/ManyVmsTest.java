@@ -83,9 +83,11 @@ class ManyVmsTest extends SnapshotFixture {
     ok(outcome(source, "direct", pause(source, memory, 3, "direct")));
 
     // The leader's periodic comparison with the store, and its health probe, may overlap the pause.
+    // So may the deletion of recovery records that earlier calls have replaced.
     assertThat(store.requests().stream().skip(requests).map(ProxiedRequest::toString))
         .filteredOn(request -> !request.matches(".*notes(/|%2F)(position|revoked|erased|owner).*"))
         .filteredOn(request -> !request.contains("0".repeat(64)))
+        .filteredOn(request -> !request.matches(".*method=DELETE.*/\\.notes/vms/.*"))
         .hasSizeLessThanOrEqualTo(10);
     assertThat(resume(target, "vm:direct")).isEqualTo(memory);
     assertThat(target.metric(DIRECT)).isGreaterThan(6 * MIB);
