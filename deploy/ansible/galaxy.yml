@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 2.2.2
+version: 2.2.3
 readme: README.md
 authors:
   - The assetmanagerd authors
