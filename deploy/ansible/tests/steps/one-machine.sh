@@ -127,7 +127,7 @@ step_store_move() {
   on 6 assetmanagerd store status || fail "root's context keeps its former nodes"
   on 6 'rm -r /srv/assetmanagerd/blobs && test ! -e /etc/assetmanagerd/secrets/next-store.env' || fail "the keys are left"
   on 6 assetmanagerd asset prepare moved --target /srv/assetmanagerd/jails/vm-1 --endpoint 127.0.0.1:8093 --tls-ca /etc/unkey/assetmanagerd/ca.crt
-  on 6 cmp /etc/os-release /srv/assetmanagerd/jails/vm-1/vmlinux
+  on 6 'cmp /etc/os-release /srv/assetmanagerd/jails/vm-1/*'
 }
 
 step_crash_loop() {
