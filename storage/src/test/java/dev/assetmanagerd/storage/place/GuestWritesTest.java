@@ -189,7 +189,6 @@ class GuestWritesTest {
 
   private void assertOwningGuestWritesItsOwn(Path jails, Path blob, PlacementMethod expected)
       throws Exception {
-    assumeTrue(Inode.ownUid() == 0, "needs root, to give files to another user");
     assertThat(place(jails, blob, COPY, OF_GUEST).method()).isEqualTo(expected);
     try (Guest guest =
         Guest.startAs(UID, UID, temp, jails.resolve("vm/rootfs.ext4"), content.length)) {
@@ -220,6 +219,9 @@ class GuestWritesTest {
 
   private static PlacedFile place(
       Path jails, Path blob, PlacementMode mode, FileOwnerAndMode access) throws IOException {
+    assumeTrue(
+        access.owner().isEmpty() || Inode.ownUid() == 0,
+        "needs root, to give files to another user");
     return new FilePlacer(List.of(jails), Clock.systemUTC())
         .place(
             jails.resolve("vm"),
