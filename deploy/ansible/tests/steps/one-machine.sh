@@ -55,7 +55,7 @@ step_tokens() {
   step "a scoped token is issued, stays the same, and is revoked"
   local inventories=(one) file
   local tokens=(-e '{"assetmanagerd_tokens": {"web-ci": {"roles": ["producer"], "labels": {"team": "web"}, "channels": ["web/*"]}}}')
-  play upgrade "${alone[@]}" "${tokens[@]}" --limit assetmanagerd
+  play upgrade "${alone[@]}" -e assetmanagerd_allow_snapshots=true "${tokens[@]}" --limit assetmanagerd
   file=$(echo "$WORK"/authority/*/tokens/web-ci.token)
   on 6 "echo $(<"$file") >/tmp/web-ci.token && head -c 9999 /dev/urandom >/tmp/web"
   with_token asset upload /tmp/web --type rootfs --id web --channel web/stable || fail "the token does not work"
