@@ -37,6 +37,7 @@ class SharedMemoryReadersTest {
   @BeforeEach
   void prepareOneVm() throws IOException {
     assumeTrue(Files.getFileStore(home).type().matches("ext4|xfs|btrfs"), "needs ACLs");
+    assumeTrue(System.getProperty("user.name").equals("root"), "needs root, to give files away");
     blob = Files.writeString(home.resolve("blob"), "memory");
     Files.setPosixFilePermissions(blob, PosixFilePermissions.fromString("r--------"));
     readers = new SharedMemoryReaders(home.resolve("grants"));
