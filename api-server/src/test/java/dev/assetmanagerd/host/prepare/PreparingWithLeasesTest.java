@@ -104,14 +104,17 @@ class PreparingWithLeasesTest {
   @Test
   void hundredPreparesOfLocalBytesWriteOneCommandAtMost() {
     service.registry.pass(Duration.ofMinutes(1));
-    long before = service.registry.index();
+    int before = service.registry.applied().size();
 
     for (int i = 0; i < 100; i++) {
       target = service.vmRoot.resolve("vm-" + i);
       assertThat(answer(new Metadata()).leases()).isEmpty();
     }
 
-    assertThat(service.registry.index() - before).isLessThanOrEqualTo(1);
+    // The periodic report of the host's directories may fall into the loop.
+    assertThat(service.registry.applied().stream().skip(before))
+        .filteredOn(command -> !command.hasRecordDirectories())
+        .hasSizeLessThanOrEqualTo(1);
     assertThat(target.resolve("rootfs.ext4")).hasBinaryContent(bytes(7000, 2));
   }
 
