@@ -14,6 +14,7 @@ import dev.assetmanagerd.clustertests.network.Host;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import javax.net.SocketFactory;
+import org.awaitility.Awaitility;
 
 /**
  * Measures what an agent costs its host, and what a VM waits for there. This tree and 0.4.0 each
@@ -214,6 +216,13 @@ final class AgentBench {
       ways.put("a set, 0.4.0", () -> before.metald().vmOfSet("set"));
       ways.put("a set", () -> usual.metald().vmOfSet("set"));
       ways.put("a set, READ_MAX_AGE", () -> recent.metald().vmOfSet("set"));
+      // While all processes start at once, the first fetch can outlast a call.
+      for (Callable<Wait> way : ways.values()) {
+        Awaitility.await()
+            .atMost(Duration.ofMinutes(2))
+            .ignoreException(IOException.class)
+            .until(way, _ -> true);
+      }
       for (int i = 0; i < (quick ? 30 : 200); i++) {
         for (Callable<Wait> way : ways.values()) {
           var _ = way.call();
