@@ -205,6 +205,7 @@ final class SaveCostBench {
     fleet.uploadKernel("used", 8 * MIB);
     fleet.uploadKernel("warm", 8 * MIB);
     host.prepare("used", "used");
+    host.prepare(medium, "medium");
     var _ = fleet.warmMove("kernel/stable", "warm");
     each(
         0,
