@@ -5,7 +5,7 @@
 
   <groupId>dev.assetmanagerd</groupId>
   <artifactId>assetmanagerd</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>assetmanagerd</name>
   <description>Replicated asset manager for Firecracker hosts</description>

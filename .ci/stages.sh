@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # run sets chosen, seed, short and work, and tools.sh sets tools
 # The stages of .ci/run. Each can run alone.
 
-last_release=7194ee7c
+last_release=7e2ab477
 other_s3_servers=(garage versitygw seaweedfs rclone)
 
 # Builds everything with the packages, once in a run. New jars would need new class archives.

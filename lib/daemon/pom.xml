@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.assetmanagerd</groupId>
     <artifactId>assetmanagerd-programs</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>assetmanagerd-daemon</artifactId>

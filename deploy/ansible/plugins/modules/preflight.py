@@ -33,7 +33,7 @@ NODE, AGENT = "assetmanagerd.service", "assetmanagerd-agent.service"
 OPTION_FILES = {NODE: "/etc/assetmanagerd/assetmanagerd.env", AGENT: "/etc/assetmanagerd/agent.env"}
 LAUNCHER = "/usr/lib/assetmanagerd/assetmanagerd"
 CONFLICT = 5
-FIRST_VERSION_OF_LEVEL = {10: "0.3~", 11: "0.4~", 12: "0.5~"}
+FIRST_VERSION_OF_LEVEL = {10: "0.3~", 11: "0.4~", 12: "0.5~", 13: "0.6~"}
 # What a service keeps, the option for its directory, its files there, and the ids that it belongs to.
 DATA = {
     NODE: [("the node's data", "DATA_DIR", "node.json", ["NODE_ID", "CLUSTER_ID"])],

@@ -183,7 +183,10 @@ public enum FormatFeature {
    */
   EXACT_OBJECTS(12),
   /** A late report of an earlier run changes nothing about a VM's owner. */
-  REPORTS_IN_ORDER(12);
+  REPORTS_IN_ORDER(12),
+
+  /** The registry records which asset each container image's name stands for. */
+  IMAGE_NAMES(13);
 
   private final int level;
 
