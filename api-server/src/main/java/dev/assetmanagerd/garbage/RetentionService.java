@@ -35,7 +35,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /** Sets, deletes and lists retention rules, and previews what a change would delete. */
@@ -53,14 +52,14 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
     registry
         .readLinearizableAndWait(registry.deadline(), view -> doubt(view, rule))
         .ifPresent(scope::warn);
-    var response = SetRetentionRuleResponse.newBuilder().setRule(rule);
-    if (request.getDryRun()) {
-      return response.setPreview(preview(rule.getName(), policy -> policy.with(rule))).build();
+    RetentionPolicy before = policy();
+    RetentionPreview preview = preview(rule.getName(), before, before.with(rule));
+    if (!request.getDryRun()) {
+      change(
+          scope,
+          Command.newBuilder().setSetRetentionRule(SetRetentionRule.newBuilder().setRule(rule)));
     }
-    change(
-        scope,
-        Command.newBuilder().setSetRetentionRule(SetRetentionRule.newBuilder().setRule(rule)));
-    return response.build();
+    return SetRetentionRuleResponse.newBuilder().setRule(rule).setPreview(preview).build();
   }
 
   /**
@@ -93,16 +92,22 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
 
   private DeleteRetentionRuleResponse delete(CallScope scope, DeleteRetentionRuleRequest request) {
     String name = name("name", request.getName());
-    if (request.getDryRun()) {
-      return DeleteRetentionRuleResponse.newBuilder()
-          .setPreview(preview(name, policy -> policy.without(name)))
-          .build();
+    RetentionPolicy before = policy();
+    RetentionPolicy after = before.without(name);
+    RetentionPreview preview = preview(name, before, after);
+    if (!request.getDryRun()) {
+      change(
+          scope,
+          Command.newBuilder()
+              .setDeleteRetentionRule(DeleteRetentionRule.newBuilder().setName(name)));
+    } else if (after.equals(before)) {
+      var _ = RegistryAccess.accepted(RetentionHandler.notFound(name));
     }
-    change(
-        scope,
-        Command.newBuilder()
-            .setDeleteRetentionRule(DeleteRetentionRule.newBuilder().setName(name)));
-    return DeleteRetentionRuleResponse.getDefaultInstance();
+    return DeleteRetentionRuleResponse.newBuilder().setPreview(preview).build();
+  }
+
+  private RetentionPolicy policy() {
+    return registry.readLinearizableAndWait(registry.deadline(), GarbageSearch.policy(options));
   }
 
   private void change(CallScope scope, Command.Builder command) {
@@ -120,17 +125,12 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
   }
 
   /** Reads page by page, as a collection does, so that no read is long. */
-  private RetentionPreview preview(String name, UnaryOperator<RetentionPolicy> change) {
-    RetentionPolicy before =
-        registry.readLinearizableAndWait(registry.deadline(), GarbageSearch.policy(options));
-    RetentionPolicy after = change.apply(before);
+  private RetentionPreview preview(String name, RetentionPolicy before, RetentionPolicy after) {
     List<RetentionRule> versions =
         Stream.concat(before.rules().stream(), after.rules().stream())
             .filter(rule -> rule.getName().equals(name))
             .toList();
-    if (versions.isEmpty()) {
-      var _ = RegistryAccess.accepted(RetentionHandler.notFound(name));
-    }
+
     var search = new GarbageSearch(_ -> after, clock, PAGE);
     RetentionPreview.Builder preview = RetentionPreview.newBuilder();
     PageBytes page = new PageBytes();

@@ -56,6 +56,11 @@ class QuotaCommandsTest {
   void quotaLimitsEitherACallerOrALabel() {
     assertThat(run("quota", "set", "--caller=spiffe://example.org/ci/*", "--max-assets=1").out())
         .contains("caller spiffe://example.org/ci/*");
+    String change = "quota set --caller=spiffe://example.org/ci/* -o csv ";
+    assertThat(run((change + "--max-bytes=7").split(" ", -1)).out())
+        .containsPattern(",7[ B]*,0[ B]*,0[ B]*,1,");
+    assertThat(run((change + "--max-assets=0").split(" ", -1)).out())
+        .containsPattern(",7[ B]*,0[ B]*,0[ B]*,,");
     assertThat(run("quota", "set", "--max-assets=1").exitCode()).isEqualTo(ExitCodes.USAGE);
     assertThat(run("quota", "set", "--caller=a", "--label=b=c").exitCode())
         .isEqualTo(ExitCodes.USAGE);

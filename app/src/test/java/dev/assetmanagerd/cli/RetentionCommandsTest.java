@@ -35,13 +35,26 @@ class RetentionCommandsTest {
     assertThat(cli.ok(SET + " --dry-run")).endsWith("1 asset would be garbage now");
     assertThat(cli.ok(SET + " --dry-run -o name")).isEqualTo("a");
     assertThat(cli.ok("retention list -o name")).isEqualTo("kernels");
-    cli.ok(SET);
+    assertThat(cli.run(SET).err()).startsWith("warning: 1 asset is garbage now");
     assertThat(cli.ok("retention list")).containsPattern("builds +rootfs +team=web +1 +service +");
     assertThat(cli.ok("gc explain a")).contains("a is garbage", "retention rule builds");
     cli.refuses("asset delete b", ExitCodes.CONFLICT, "the newest with service=api");
     cli.ok("retention delete builds");
     cli.refuses("retention delete builds", ExitCodes.NOT_FOUND, "no retention rule");
     cli.refuses("retention delete builds --dry-run", ExitCodes.NOT_FOUND, "no retention rule");
+  }
+
+  @Test
+  void optionsThatAreNotGivenStayUnlessTheRuleIsReplaced() {
+    cli.ok(SET);
+
+    assertThat(cli.ok("retention set builds --max-age 1d"))
+        .containsPattern("builds +rootfs +team=web +1 +service +24h")
+        .endsWith("none of its assets is garbage now");
+    assertThat(cli.ok("retention set builds --label os=a"))
+        .containsPattern("builds +rootfs +os=a,team=web +1 +service +24h");
+    assertThat(cli.ok("retention set builds --replace --keep 3"))
+        .containsPattern("builds +- +- +3 +- +GC_MAX_AGE");
   }
 
   @Test
@@ -62,6 +75,10 @@ class RetentionCommandsTest {
   void ruleThatWouldNotDoWhatItSeemsToIsRefused() {
     cli.refuses("retention set a", ExitCodes.USAGE, "--keep, --max-age");
     cli.refuses("retention set a --max-age 0s", ExitCodes.USAGE, "--max-age");
+    for (String age : List.of("retention set a --max-age", "gc --max-age")) {
+      cli.refuses(age + " 6m", ExitCodes.USAGE, "write 6min for minutes, or 180d for months");
+    }
+    assertThat(cli.ok("retention set a --max-age 6min")).contains(" 6m");
     cli.refuses("retention delete kernels", ExitCodes.USAGE, "built-in");
   }
 }

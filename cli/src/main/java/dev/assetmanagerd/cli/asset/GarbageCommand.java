@@ -7,6 +7,7 @@ import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.FreedText;
 import dev.assetmanagerd.cli.base.MutatingCommand;
+import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.CallFailedException;
@@ -108,6 +109,7 @@ public final class GarbageCommand extends MutatingCommand {
   static final class MaxAge {
     @Option(
         names = "--max-age",
+        converter = OptionConverters.Ages.class,
         paramLabel = "DURATION",
         description =
             "How long an asset must have been unused, such as 24h. A retention rule can ask for longer. Default: the rule's age, or the node's GC_MAX_AGE.")

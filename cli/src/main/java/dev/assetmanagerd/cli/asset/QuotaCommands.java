@@ -9,11 +9,13 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
 import dev.assetmanagerd.quota.v1.Label;
 import dev.assetmanagerd.quota.v1.ListQuotasRequest;
+import dev.assetmanagerd.quota.v1.ListQuotasResponse;
 import dev.assetmanagerd.quota.v1.Quota;
 import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.quota.v1.Subject;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -63,6 +65,11 @@ public final class QuotaCommands {
     return table;
   }
 
+  private static ListQuotasResponse list(NodeClient client) {
+    return client.read(
+        QuotaServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance());
+  }
+
   private static boolean hasReservations(List<Quota> quotas) {
     return quotas.stream().anyMatch(quota -> quota.getReservedAssets() > 0);
   }
@@ -106,7 +113,7 @@ public final class QuotaCommands {
   @Command(
       name = "set",
       description = {
-        "Sets a quota, or changes the limits of an existing one. Existing assets count, and are kept.",
+        "Sets a quota, or changes the limits of an existing one. A limit that you leave out stays as it is. Existing assets count, and are kept.",
         "A quota without limits only tracks usage."
       })
   static final class SetCommand extends MutatingCommand {
@@ -117,22 +124,27 @@ public final class QuotaCommands {
         names = "--max-bytes",
         paramLabel = "SIZE",
         converter = OptionConverters.Sizes.class,
-        description = "Limit for the total size, such as 20GiB. Default: no limit.")
-    private Long maxBytes = 0L;
+        description = "Limit for the total size, such as 20GiB. 0 removes the limit.")
+    private @Nullable Long maxBytes;
 
     @Option(
         names = "--max-assets",
         paramLabel = "N",
-        description = "Limit for the number of assets. Default: no limit.")
-    private long maxAssets;
+        description = "Limit for the number of assets. 0 removes the limit.")
+    private @Nullable Long maxAssets;
 
     @Override
     protected int run(NodeClient client) {
+      Quota present =
+          list(client).getQuotasList().stream()
+              .filter(quota -> quota.getSubject().equals(subject.message()))
+              .findFirst()
+              .orElse(Quota.getDefaultInstance());
       var request =
           SetQuotaRequest.newBuilder()
               .setSubject(subject.message())
-              .setMaxBytes(maxBytes)
-              .setMaxAssets(maxAssets)
+              .setMaxBytes(Objects.requireNonNullElse(maxBytes, present.getMaxBytes()))
+              .setMaxAssets(Objects.requireNonNullElse(maxAssets, present.getMaxAssets()))
               .build();
       var response = change(client, QuotaServiceGrpc.getSetQuotaMethod(), request);
       return print(response, table(List.of(response.getQuota())));
@@ -158,9 +170,7 @@ public final class QuotaCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      var response =
-          client.read(
-              QuotaServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance());
+      var response = list(client);
       int exitCode = print(response, table(response.getQuotasList()));
       if (output() == Output.table && hasReservations(response.getQuotasList())) {
         err().println("unfinished uploads have reserved part of a quota; see \"upload list\"");

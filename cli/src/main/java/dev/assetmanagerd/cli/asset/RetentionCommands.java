@@ -11,6 +11,7 @@ import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.retention.v1.DeleteRetentionRuleRequest;
 import dev.assetmanagerd.retention.v1.ListRetentionRulesRequest;
+import dev.assetmanagerd.retention.v1.ListRetentionRulesResponse;
 import dev.assetmanagerd.retention.v1.RetentionPreview;
 import dev.assetmanagerd.retention.v1.RetentionRule;
 import dev.assetmanagerd.retention.v1.RetentionServiceGrpc;
@@ -20,6 +21,7 @@ import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -54,6 +56,12 @@ public final class RetentionCommands {
     return table;
   }
 
+  private static ListRetentionRulesResponse list(NodeClient client) {
+    return client.read(
+        RetentionServiceGrpc.getListRetentionRulesMethod(),
+        ListRetentionRulesRequest.getDefaultInstance());
+  }
+
   /** A change of the rules, which can be previewed. */
   abstract static class ChangeCommand extends MutatingCommand {
     @Parameters(paramLabel = "NAME", description = "The name of the rule.")
@@ -68,6 +76,24 @@ public final class RetentionCommands {
     final <Q extends Message, S extends Message> S call(
         NodeClient client, MethodDescriptor<Q, S> method, Q request) {
       return dryRun ? client.read(method, request) : change(client, method, request);
+    }
+
+    /** Counting the garbage takes as long as the search of a collection. */
+    @Override
+    public final Duration defaultTimeout() {
+      return Duration.ofMinutes(5);
+    }
+
+    final void reportGarbage(RetentionPreview preview) {
+      long count = preview.getAssetCount();
+      if (count > 0) {
+        warn(
+            List.of(
+                "%s garbage now, and will be deleted by the next collection; to list all garbage, run: assetmanagerd gc --delete-unreferenced --dry-run"
+                    .formatted(count == 1 ? "1 asset is" : count + " assets are")));
+      } else if (forPeople()) {
+        out().println("none of its assets is garbage now");
+      }
     }
 
     final int printPreview(Message response, RetentionPreview preview) {
@@ -92,7 +118,7 @@ public final class RetentionCommands {
   @Command(
       name = "set",
       description = {
-        "Sets a rule, or replaces the rule of that name.",
+        "Sets a rule, or changes the rule of that name. Anything you leave out stays as it is. Says how many assets are then garbage.",
         "It keeps the newest of the assets that it selects. The others are garbage once they have been unused for its age. Of two rules, the one that keeps more applies."
       })
   static final class SetCommand extends ChangeCommand {
@@ -102,20 +128,20 @@ public final class RetentionCommands {
         converter = OptionConverters.Types.class,
         completionCandidates = OptionConverters.Types.class,
         description = "Selects only this type: kernel, rootfs, initrd, disk-image or set.")
-    private AssetType type = AssetType.ASSET_TYPE_UNSPECIFIED;
+    private @Nullable AssetType type;
 
     @Option(
         names = "--label",
         paramLabel = "KEY=VALUE",
         description =
-            "Selects only assets with this label. May be given several times; all must match.")
+            "Selects only assets with this label. May be given several times; all must match. The rule's other labels stay.")
     private List<OptionConverters.Label> labels = new ArrayList<>();
 
     @Option(
         names = "--keep",
         paramLabel = "N",
-        description = "How many of the newest assets to keep, even if unused. Default: 0.")
-    private int keep;
+        description = "How many of the newest assets to keep, even if unused. A new rule keeps 0.")
+    private @Nullable Integer keep;
 
     @Option(
         names = "--per",
@@ -126,29 +152,51 @@ public final class RetentionCommands {
     @Option(
         names = "--max-age",
         paramLabel = "DURATION",
+        converter = OptionConverters.Ages.class,
         description =
-            "How long the others must be unused to be garbage, such as 2d. Default: the node's GC_MAX_AGE.")
+            "How long the others must be unused to be garbage, such as 2d or 30min. A new rule uses the node's GC_MAX_AGE.")
     private @Nullable Duration maxAge;
+
+    @Option(
+        names = "--replace",
+        description = "Replaces the whole rule, and so clears the options that you leave out.")
+    private boolean replace;
 
     @Override
     protected int run(NodeClient client) {
-      require(keep != 0 || maxAge != null, "give --keep, --max-age or both");
-      var rule =
+      var given =
           RetentionRule.newBuilder()
               .setName(name)
-              .setType(type)
               .putAllLabels(OptionConverters.Label.map(labels))
               .setPer(per)
-              .setKeep(keep)
               .setMaxAgeSeconds(positiveSeconds("--max-age", maxAge));
+      var rule =
+          (replace ? RetentionRule.getDefaultInstance() : present(client))
+              .toBuilder().mergeFrom(given.build());
+      Optional.ofNullable(type).ifPresent(rule::setType);
+      Optional.ofNullable(keep).ifPresent(rule::setKeep);
+      require(
+          rule.getKeep() != 0 || rule.getMaxAgeSeconds() != 0, "give --keep, --max-age or both");
       var response =
           call(
               client,
               RetentionServiceGrpc.getSetRetentionRuleMethod(),
               SetRetentionRuleRequest.newBuilder().setRule(rule).setDryRun(dryRun).build());
-      return dryRun
-          ? printPreview(response, response.getPreview())
-          : print(response, table(List.of(response.getRule())));
+      if (dryRun) {
+        return printPreview(response, response.getPreview());
+      }
+      int exitCode = print(response, table(List.of(response.getRule())));
+      if (response.hasPreview()) {
+        reportGarbage(response.getPreview());
+      }
+      return exitCode;
+    }
+
+    private RetentionRule present(NodeClient client) {
+      return list(client).getRulesList().stream()
+          .filter(rule -> rule.getName().equals(name))
+          .findFirst()
+          .orElse(RetentionRule.getDefaultInstance());
     }
   }
 
@@ -163,9 +211,14 @@ public final class RetentionCommands {
               client,
               RetentionServiceGrpc.getDeleteRetentionRuleMethod(),
               DeleteRetentionRuleRequest.newBuilder().setName(name).setDryRun(dryRun).build());
-      return dryRun
-          ? printPreview(response, response.getPreview())
-          : print(response, "deleted the retention rule " + name);
+      if (dryRun) {
+        return printPreview(response, response.getPreview());
+      }
+      int exitCode = print(response, "deleted the retention rule " + name);
+      if (response.hasPreview()) {
+        reportGarbage(response.getPreview());
+      }
+      return exitCode;
     }
   }
 
@@ -173,10 +226,7 @@ public final class RetentionCommands {
   static final class ListCommand extends RemoteCommand {
     @Override
     protected int run(NodeClient client) {
-      var response =
-          client.read(
-              RetentionServiceGrpc.getListRetentionRulesMethod(),
-              ListRetentionRulesRequest.getDefaultInstance());
+      var response = list(client);
       return print(response, table(response.getRulesList()));
     }
   }

@@ -83,6 +83,7 @@ public final class BackupCommands {
 
     @Option(
         names = "--keep-for",
+        converter = OptionConverters.Ages.class,
         paramLabel = "DURATION",
         description = {
           "Keeps the backup at least this long, such as 30d. Default: until BACKUP_KEEP newer ones exist.",

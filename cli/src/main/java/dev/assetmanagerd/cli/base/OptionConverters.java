@@ -45,6 +45,24 @@ public final class OptionConverters {
     }
   }
 
+  /** How long data is kept. Months are common here, and minutes instead would delete it. */
+  public static final class Ages implements ITypeConverter<Duration> {
+    private static final Pattern MINUTES_OR_MONTHS = Pattern.compile("([0-9.]+)\\h*m\\h*");
+
+    @Override
+    public Duration convert(String text) {
+      Duration age = new Durations().convert(text);
+      Matcher ambiguous = MINUTES_OR_MONTHS.matcher(text.strip());
+      if (ambiguous.matches() && !age.isZero()) {
+        throw refused(
+            text,
+            "is ambiguous: write %smin for minutes, or %dd for months"
+                .formatted(ambiguous.group(1), age.multipliedBy(30).toMinutes()));
+      }
+      return age;
+    }
+  }
+
   /** A time, {@code 2026-03-01T12:00:00Z}, or how long ago, {@code 24h}. */
   public static final class Moments implements ITypeConverter<Instant> {
     @Override
