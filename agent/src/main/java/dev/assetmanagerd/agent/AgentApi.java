@@ -10,6 +10,7 @@ import dev.assetmanagerd.agent.catalog.OfflineAnswers;
 import dev.assetmanagerd.agent.catalog.ReadResponseCache;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.cluster.NodeSelector.Reply;
+import dev.assetmanagerd.agent.cluster.UploadForwarding;
 import dev.assetmanagerd.agent.lease.HostLeases;
 import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
@@ -124,6 +125,7 @@ final class AgentApi {
   /** Each call must pass a {@link CallInterceptor} first. */
   List<ServerServiceDefinition> services() {
     calls.serve(AssetManagerServiceGrpc.getPrepareAssetsMethod(), prepareHandler());
+    calls.serve(AssetManagerServiceGrpc.getUploadAssetMethod(), new UploadForwarding(cluster));
     calls.answer(AssetManagerServiceGrpc.getQueryAssetsMethod(), this::query);
     calls.answer(AssetManagerServiceGrpc.getGetAssetMethod(), this::get);
     calls.answer(AssetManagerServiceGrpc.getAcquireAssetMethod(), this::acquire);

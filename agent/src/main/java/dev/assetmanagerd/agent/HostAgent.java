@@ -5,9 +5,11 @@ import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.access.SecretReadLog;
 import dev.assetmanagerd.agent.catalog.CatalogUpdater;
 import dev.assetmanagerd.agent.cluster.UnaryForwarding;
+import dev.assetmanagerd.agent.cluster.UploadForwarding;
 import dev.assetmanagerd.agent.image.AgentReporter;
 import dev.assetmanagerd.agent.image.CachedSaveReports;
 import dev.assetmanagerd.agent.v1.BlobServiceGrpc;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.CallInterceptor;
@@ -27,6 +29,7 @@ import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.telemetry.Meters;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.ServerServiceDefinition;
+import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -257,5 +260,10 @@ public final class HostAgent {
             .offline
             .refusal()
             .map(why -> why + "; " + assets.cluster.nodes().outage().orElse(""));
+  }
+
+  /** Tells the cluster of an upload that this agent has refused. Does not wait. */
+  public void reportRefused(UploadAssetMetadata upload, Status why) {
+    new UploadForwarding(assets.cluster).report(upload, why);
   }
 }

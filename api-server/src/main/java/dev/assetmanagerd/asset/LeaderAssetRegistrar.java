@@ -1,5 +1,6 @@
 package dev.assetmanagerd.asset;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
@@ -46,7 +47,7 @@ public final class LeaderAssetRegistrar implements ArtifactRegistrar {
   }
 
   @Override
-  public Asset register(Asset wanted, long term) throws IOException {
+  public Asset register(Asset wanted, ByteString metadata, long term) throws IOException {
     FieldChecks.optionalId("id", wanted.getId());
     FieldChecks.requiredText("name", wanted.getName(), FieldChecks.MAX_NAME_CHARS);
     FieldChecks.requiredText("location", wanted.getLocation(), FieldChecks.MAX_LOCATION_CHARS);
@@ -58,10 +59,12 @@ public final class LeaderAssetRegistrar implements ArtifactRegistrar {
             .setStatus(AssetStatus.ASSET_STATUS_AVAILABLE)
             .setChecksum(FieldChecks.optionalChecksum("checksum", wanted.getChecksum()))
             .build();
+    CallScope scope = CallScope.ofThisNode();
+    scope.registersWith(metadata);
     Context context = Caller.LEADER.attachTo(Context.current());
     Context before = context.attach();
     try {
-      return registration.register(CallScope.ofThisNode(), asset, List.of(), OptionalLong.of(term));
+      return registration.register(scope, asset, List.of(), OptionalLong.of(term));
     } finally {
       context.detach(before);
     }

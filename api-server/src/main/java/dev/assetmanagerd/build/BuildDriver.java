@@ -1,5 +1,6 @@
 package dev.assetmanagerd.build;
 
+import com.google.common.collect.Comparators;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.build.BuilderdException.Meaning;
@@ -8,6 +9,7 @@ import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
 import java.time.Duration;
@@ -31,6 +33,9 @@ final class BuildDriver {
 
   /** Pause before a step that could not be recorded is proposed again. */
   private static final Duration FAIL_PAUSE = Duration.ofSeconds(1);
+
+  /** Without a report of the upload for this long, it has not begun, or its node has died. */
+  private static final Duration UPLOAD_SILENCE = Duration.ofSeconds(10);
 
   private static final int NOTICEABLE_PERCENT = 5;
   private static final int NOT_FOUND_TIMES = 2;
@@ -102,11 +107,19 @@ final class BuildDriver {
         pause(work, certainlyNotAsked ? Duration.ZERO : settings.startGrace());
       }
       case STATE_BUILDING -> pause(work, settings.pollInterval());
-      default -> pause(work, Duration.ZERO);
+      default -> {
+        // Counted here, because the node that has lost an upload puts the build back, too.
+        work.retries += build.getError().isEmpty() ? 0 : 1;
+        pause(work, Duration.ZERO);
+      }
     }
   }
 
   private void begin(Build build, LeaderBuildState work, long clusterMillis) {
+    if (work.retries > settings.maxRetries()) {
+      fail(build, work, build.getError());
+      return;
+    }
     if (clusterMillis < build.getNotBeforeMillis()) {
       return;
     }
@@ -214,11 +227,20 @@ final class BuildDriver {
   private void complete(Build build, LeaderBuildState work, BuildJob job) {
     Long since = work.doneSinceNanos;
     if (since == null) {
-      since = nanoTime.getAsLong();
-      work.doneSinceNanos = since;
       failPoints.hit(FailPoint.BUILD_BEFORE_COMPLETE);
     }
-    boolean late = nanoTime.getAsLong() - since > settings.uploadGrace().toNanos();
+    String progress = build.getChangedAt() + " " + build.getPercent();
+    if (since == null || !progress.equals(work.uploadProgress)) {
+      since = nanoTime.getAsLong();
+      work.doneSinceNanos = since;
+      work.uploadProgress = progress;
+    }
+    // At a lower level, some nodes may not report the uploads that they receive.
+    Duration patience =
+        settings.autoRegister() && results.has(FormatFeature.REBUILDS)
+            ? Comparators.min(UPLOAD_SILENCE, settings.uploadGrace())
+            : settings.uploadGrace();
+    boolean late = nanoTime.getAsLong() - since > patience.toNanos();
     thread.then(
         work,
         results.find(build, job, work.term),
@@ -229,11 +251,11 @@ final class BuildDriver {
                 proposals.complete(build, asset.get(), work.term),
                 advanced -> logComplete(build));
           } else if (late) {
-            fail(
-                build,
-                work,
-                "builderd reported that build %s is complete, but uploaded no asset within %d s"
-                    .formatted(build.getBuildId(), settings.uploadGrace().toSeconds()));
+            String why =
+                "builderd reported that build %s is complete, but uploaded no asset, and no node has received its upload for %d s; see builderd's log"
+                    .formatted(build.getBuildId(), patience.toSeconds());
+            log.warn("the build of {} ({}): {}", build.getImage(), build.getKey(), why);
+            thread.then(work, proposals.restart(build, why, work.term), advanced -> {});
           }
         },
         failure -> {
@@ -288,8 +310,7 @@ final class BuildDriver {
       fail(build, work, why);
       return;
     }
-    int before = work.retries++;
-    thread.then(work, proposals.retry(build, before, why, work.term), advanced -> {});
+    thread.then(work, proposals.retry(build, work.retries, why, work.term), advanced -> {});
   }
 
   private void fail(Build build, LeaderBuildState work, String why) {

@@ -13,12 +13,14 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Supplier;
 
-/** Automatic builds: the leader's {@link BuildCoordinator}, and the calls that wait for builds. */
-public final class BuildFeature {
+/**
+ * Automatic builds: the leader's {@link BuildCoordinator}, and what every node does for them.
+ *
+ * @param waiter where calls wait for builds. Close it before the server waits for its calls to end
+ */
+public record BuildFeature(BuildWaiter waiter, BuilderdUploads uploads) {
   private static final Duration WAITERS_INTERVAL = Duration.ofMillis(100);
   private static final Duration COORDINATOR_INTERVAL = Duration.ofMillis(200);
-
-  private BuildFeature() {}
 
   /**
    * Starts the coordinator.
@@ -26,9 +28,8 @@ public final class BuildFeature {
    * @param registrar registers results that builderd does not upload
    * @param connections to builderd; the caller closes them
    * @param traces traces of the requests that wanted the builds
-   * @return where calls wait for builds. Close it before the server waits for its calls to end
    */
-  public static BuildWaiter start(
+  public static BuildFeature start(
       NodeContext node,
       BuildSettings settings,
       ArtifactRegistrar registrar,
@@ -39,17 +40,22 @@ public final class BuildFeature {
         node.threads(
             Threads.pool(
                 "build-registrar", 1, new LinkedBlockingQueue<>(BuildCoordinator.MAX_AT_BUILDERD)));
+    Builderd builderd =
+        new BuilderdClient(settings.endpoint(), settings.callTimeout(), connections, traces);
     JobRunner runner = node.leaderJob("build-coordinator", JobSchedule.every(COORDINATOR_INTERVAL));
     runner.start(
         new BuildCoordinator(
             node,
             settings,
-            new BuilderdClient(settings.endpoint(), settings.callTimeout(), connections, traces),
+            builderd,
             new BuildResults(settings, node.registry(), registrar, worker),
             runner,
             node.scheduler()::nanoTime));
     JobThread waiters = node.jobThread("build-waiters");
-    return node.closeAtStop(
-        new BuildWaiter(settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime));
+    return new BuildFeature(
+        node.closeAtStop(
+            new BuildWaiter(
+                settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime)),
+        new BuilderdUploads(node, settings, builderd));
   }
 }

@@ -15,12 +15,14 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Proposes the steps of builds as commands. Each is valid only in the term of the leader that
- * proposes it. Thread-safe.
+ * Proposes the steps of builds as commands. A leader's step is valid only in its term. Thread-safe.
  */
 final class BuildProposals {
 
   private static final Duration LONGEST_PAUSE = Duration.ofHours(1);
+
+  /** For the steps that any node may report. Their attempt keeps them from counting too late. */
+  static final long ANY_TERM = 0;
 
   private final RegistryAccess registry;
   private final BuildSettings settings;
@@ -60,7 +62,7 @@ final class BuildProposals {
         term);
   }
 
-  /** Puts back a build that an earlier leader was making itself. */
+  /** Puts back a build whose attempt was interrupted, to be tried again at once. */
   CompletableFuture<BuildAdvanced> restart(Build build, String why, long term) {
     return propose(step(build).setRetry(AdvanceBuild.Retry.newBuilder().setError(why)), term);
   }

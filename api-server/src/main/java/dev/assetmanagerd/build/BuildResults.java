@@ -10,6 +10,7 @@ import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.model.AccessScope;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
@@ -30,7 +31,6 @@ final class BuildResults {
   private static final String DOCKER_IMAGE = "docker_image";
   private static final String BUILD_ID = "build_id";
   private static final String CREATED_BY = "created_by";
-  private static final String BUILDERD = "builderd";
 
   private final BuildSettings settings;
   private final RegistryAccess registry;
@@ -60,6 +60,10 @@ final class BuildResults {
     return known.isPresent() || settings.autoRegister()
         ? CompletableFuture.completedFuture(known)
         : CompletableFuture.supplyAsync(() -> Optional.of(register(build, job, term)), worker);
+  }
+
+  boolean has(FormatFeature feature) {
+    return registry.readLocal(view -> view.has(feature));
   }
 
   /** Reads the labels of a build, which the list of unfinished builds leaves out. */
@@ -102,13 +106,13 @@ final class BuildResults {
             .putAllLabels(withLabels(build).getBuildLabelsMap())
             .putLabels(DOCKER_IMAGE, build.getImage())
             .putLabels(BUILD_ID, build.getBuildId())
-            .putLabels(CREATED_BY, BUILDERD)
-            .setCreatedBy(BUILDERD)
+            .putLabels(CREATED_BY, BuilderdUploads.BUILDERD)
+            .setCreatedBy(BuilderdUploads.BUILDERD)
             .setBuildId(build.getBuildId())
             .setSourceImage(build.getImage())
             .build();
     try {
-      return registrar.register(wanted, term).getId();
+      return registrar.register(wanted, ContainerMetadata.of(job), term).getId();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.build;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -98,7 +99,7 @@ public final class DefaultKernel {
           location);
       return;
     }
-    Asset kernel = registrar.register(asset(image.get()), term);
+    Asset kernel = registrar.register(asset(image.get()), ByteString.EMPTY, term);
     log.info("registered the kernel at {} as {}: {}", location, kernel.getId(), image.get());
   }
 

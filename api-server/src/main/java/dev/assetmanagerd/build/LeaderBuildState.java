@@ -38,7 +38,13 @@ final class LeaderBuildState {
   /** How often in a row builderd did not report the build's progress. */
   int pollFailures;
 
-  /** When builderd first reported the build as complete; null before that. */
+  /** What the registry last showed of the upload. */
+  String uploadProgress = "";
+
+  /**
+   * When builderd first reported the build as complete, or its upload last made progress; null
+   * before that.
+   */
   @Nullable Long doneSinceNanos;
 
   /** When progress was last recorded. */

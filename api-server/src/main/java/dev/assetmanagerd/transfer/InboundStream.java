@@ -47,6 +47,9 @@ public final class InboundStream<Q, S> implements StreamObserver<Q> {
       return ApiErrors.of(failure);
     }
 
+    /** Called before {@link #close} if this node ends the call with a failure. */
+    default void failed(Exception failure) {}
+
     /**
      * Called once, when the call has ended for any reason. No other method is called afterwards.
      */
@@ -167,6 +170,9 @@ public final class InboundStream<Q, S> implements StreamObserver<Q> {
 
   @GuardedBy("lock")
   private void fail(Exception failure) {
+    if (!ended) {
+      handler.failed(failure);
+    }
     end();
     response.onError(
         failure instanceof BadChunkException

@@ -8,6 +8,7 @@ import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.base.Ulids;
+import dev.assetmanagerd.build.BuilderdUploads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.call.RpcTable;
@@ -68,6 +69,7 @@ public final class TransferModule implements AutoCloseable {
       AssetBlockIndexes indexes,
       SignatureCheck signatures,
       CancellableBlobReads reads,
+      BuilderdUploads results,
       JobThread jobs) {
     String nodeId = node.nodeId();
     RegistryAccess registry = node.registry();
@@ -94,7 +96,16 @@ public final class TransferModule implements AutoCloseable {
     QuotaReservations quotas = new QuotaReservations(registry, jobs, ids, clock);
     this.uploads =
         new Uploads(
-            assets, limits, nodeId, blobs, publisher, quotas, signatures, spoolWriters, jobs);
+            assets,
+            limits,
+            nodeId,
+            blobs,
+            publisher,
+            quotas,
+            signatures,
+            results,
+            spoolWriters,
+            jobs);
     ResumableUploads openUploads =
         new ResumableUploads(registry, assets, settings, quotas, signatures);
     this.spools = new UploadSpools(blobs, assets, nodeId, spoolWriters, jobs);

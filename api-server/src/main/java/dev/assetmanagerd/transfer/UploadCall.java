@@ -7,6 +7,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
+import dev.assetmanagerd.build.BuilderdUploads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
@@ -16,10 +17,12 @@ import dev.assetmanagerd.storage.blob.BlobTooLargeException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
+import io.grpc.Status;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +36,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private @Nullable Asset wanted;
   private List<ByteString> signatures = List.of();
   private @Nullable UploadSpool spool;
+  private Optional<BuilderdUploads.Upload> result = Optional.empty();
   private QuotaReservation quotaReservation = QuotaReservation.UNLIMITED;
 
   UploadCall(Uploads uploads, CallScope scope, UploadChunks chunks) {
@@ -75,6 +79,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     if (wanted != null) {
       throw ApiErrors.invalid("metadata", "came twice; only the first message may have it");
     }
+    result = uploads.asResult(metadata);
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
     signatures = AssetRequestChecks.signatures(metadata);
     quotaReservation = uploads.openReservation(scope, wanted);
@@ -100,6 +105,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     }
     quotaReservation.extendTo(spool.sizeBytes() + chunk.length());
     spool.requireSpace(chunk.length());
+    result.ifPresent(upload -> upload.received(chunk.length()));
     chunk.copyTo(spool);
   }
 
@@ -122,9 +128,15 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
         bytes.sparseDigest().isEmpty()
             ? "no digest, because the stream is too short"
             : bytes.sparseDigest());
-    return UploadAssetResponse.newBuilder()
-        .setAsset(uploads.publish(scope, wanted, signatures, bytes, quotaReservation))
-        .build();
+    result.map(BuilderdUploads.Upload::metadata).ifPresent(scope::registersWith);
+    Asset asset = uploads.publish(scope, wanted, signatures, bytes, quotaReservation);
+    result.ifPresent(BuilderdUploads.Upload::stored);
+    return UploadAssetResponse.newBuilder().setAsset(asset).build();
+  }
+
+  @Override
+  public void failed(Exception failure) {
+    result.ifPresent(upload -> upload.failed(ApiErrors.of(told(failure)).getStatus()));
   }
 
   private static void requireSame(String field, String expected, String found) {
@@ -154,6 +166,8 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       }
     } finally {
       quotaReservation.close();
+      result.ifPresent(
+          upload -> upload.failed(Status.CANCELLED.withDescription("its connection was closed")));
     }
   }
 }

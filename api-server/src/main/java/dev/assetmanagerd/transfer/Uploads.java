@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.UploadAssetResponse;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.base.JobThread;
+import dev.assetmanagerd.build.BuilderdUploads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.SignatureCheck;
@@ -21,6 +22,7 @@ import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -33,6 +35,7 @@ public final class Uploads implements AutoCloseable {
   private final UploadCommitter publisher;
   private final QuotaReservations quotas;
   private final SignatureCheck signatures;
+  private final BuilderdUploads results;
   private final Executor executor;
   private final InboundStreams streams;
 
@@ -44,6 +47,7 @@ public final class Uploads implements AutoCloseable {
       UploadCommitter publisher,
       QuotaReservations quotas,
       SignatureCheck signatures,
+      BuilderdUploads results,
       Executor executor,
       JobThread jobs) {
     this.signatures = signatures;
@@ -52,6 +56,7 @@ public final class Uploads implements AutoCloseable {
     this.blobs = blobs;
     this.publisher = publisher;
     this.quotas = quotas;
+    this.results = results;
     this.executor = executor;
     this.streams =
         new InboundStreams("uploads", limits.maxRunning(), limits.idleTimeout(), executor, jobs);
@@ -70,6 +75,11 @@ public final class Uploads implements AutoCloseable {
       response.onError(ApiErrors.of(e));
       return new IgnoredStream<>();
     }
+  }
+
+  /** Empty unless the upload is the result of a build. */
+  Optional<BuilderdUploads.Upload> asResult(UploadAssetMetadata metadata) {
+    return results.begin(metadata);
   }
 
   /** Returns the asset to create; throws if the metadata is invalid. */

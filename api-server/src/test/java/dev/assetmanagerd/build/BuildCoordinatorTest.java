@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.hash.Hashing;
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -90,7 +91,7 @@ class BuildCoordinatorTest {
     return context;
   }
 
-  private Asset register(Asset wanted, long term) {
+  private Asset register(Asset wanted, ByteString metadata, long term) {
     assertThat(term).isEqualTo(TERM);
     registered.add(wanted);
     upload(wanted.getId(), wanted.getLabelsMap(), wanted.getBuildId());
@@ -450,13 +451,17 @@ class BuildCoordinatorTest {
   }
 
   @Test
-  void completeBuildsWithoutAResultFail() {
+  void completeBuildsWithoutAnUploadAreRepeatedAndThenFail() {
+    AtomicLong nanos = new AtomicLong();
+    coordinator.close();
+    coordinator = coordinator(TestBuilds.settings(true), () -> nanos.addAndGet(100_000_000));
     builderd.telling(id -> told(job(id, BuildState.BUILD_STATE_COMPLETED)));
     lead();
     want();
 
     awaitState(State.STATE_FAILED);
     assertThat(build().getError()).contains("b-1 is complete").contains("uploaded no asset");
+    assertThat(requestKeys()).hasSize(4).doesNotHaveDuplicates();
   }
 
   /** builderd has finished before its id of the build was recorded, and chooses its own labels. */

@@ -3,6 +3,7 @@ package dev.assetmanagerd.build;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -145,6 +146,7 @@ class DefaultKernelTest {
             .setType(AssetType.ASSET_TYPE_KERNEL)
             .setLocation("vmlinux")
             .build(),
+        ByteString.EMPTY,
         1);
 
     kernel.leader.onLeaderReady(1);

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** A builderd that gives scripted answers and records the requests. Thread-safe. */
-final class ScriptedBuilderd implements Builderd {
+public final class ScriptedBuilderd implements Builderd {
   record Asked(BuildConfig config, String requestKey, long nanos) {}
 
   private final List<Asked> asked = new ArrayList<>();

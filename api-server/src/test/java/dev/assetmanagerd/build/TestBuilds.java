@@ -3,6 +3,7 @@ package dev.assetmanagerd.build;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
 import dev.assetmanagerd.settings.BuildSettings;
 import java.net.URI;
@@ -27,6 +28,13 @@ public final class TestBuilds {
         Duration.ofMillis(300),
         Duration.ofSeconds(2),
         Duration.ofSeconds(30));
+  }
+
+  /** With uploads whose metadata comes from a scripted builderd. */
+  public static BuildFeature feature(
+      NodeContext node, BuildWaiter waiter, ScriptedBuilderd builderd) {
+    return new BuildFeature(
+        waiter, new BuilderdUploads(node, settings(waiter.enabled()), builderd));
   }
 
   /** Calls can wait for builds here, but nothing runs the builds. The thread ends on close. */

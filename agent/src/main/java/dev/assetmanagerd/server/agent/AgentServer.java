@@ -196,6 +196,7 @@ public final class AgentServer implements DaemonCommand.Running {
     security.registerMetrics(metrics);
     HostAgent agent = openAgent(own.settings(), security, metrics, failPoints);
     host = agent;
+    security.access().onRefusedUpload(agent::reportRefused);
     agent.onRevocations(security.access().revoked()::set);
     Health checks =
         new Health(

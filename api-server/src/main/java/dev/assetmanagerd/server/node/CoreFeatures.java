@@ -9,8 +9,8 @@ import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.audit.AuditTrailService;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Threads;
+import dev.assetmanagerd.build.BuildFeature;
 import dev.assetmanagerd.build.BuildListService;
-import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.build.LocalBuilds;
 import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.call.registry.RegistryAccess;
@@ -74,7 +74,7 @@ record CoreFeatures(
       ReplicatedRegistry log,
       StoreFeature store,
       FileFeature files,
-      BuildWaiter builds,
+      BuildFeature builds,
       NodeConnections links) {
     RegistryAccess registry = node.registry();
     AssetSettings settings = store.assets();
@@ -90,6 +90,7 @@ record CoreFeatures(
                 files.indexes(),
                 files.signatures(),
                 new CancellableBlobReads(files.pools().closers()),
+                builds.uploads(),
                 jobs));
     var recovery = RecoveryFeature.start(node, store.ownership(), store.blobs(), settings::backend);
     var gate = new DeletionGate(store.ownership(), recovery, config.get(GcOptions.GC_ENABLED));
@@ -127,7 +128,8 @@ record CoreFeatures(
             gate,
             hostClaims::restore);
     var assets =
-        AssetFeature.start(node, config, store, files, recovery.records(), access, garbage, builds);
+        AssetFeature.start(
+            node, config, store, files, recovery.records(), access, garbage, builds.waiter());
     var prepared =
         new PreparedDirectories(
             config.get(StorageOptions.CACHE_DIR).resolve("prepared"),
@@ -140,6 +142,7 @@ record CoreFeatures(
 
     LeaseFeature.bind(node.rpcs(), registry, LeaseOptions.read(config));
     new BuildListService(registry).bindTo(node.rpcs());
+    builds.uploads().bindTo(node.rpcs());
     node.closeAtStop(new SearchService(registry)).bindTo(node.rpcs());
     new AuditTrailService(registry).bindTo(node.rpcs());
     new LabelService(registry, files.signatures()).bindTo(node.rpcs());
@@ -169,7 +172,7 @@ record CoreFeatures(
                 settings.fetchTimeout()));
     LocalBuilds.start(node, BuilderdOptions.read(config), pulls);
     ImageTagRefresh.start(node, BuilderdOptions.read(config), pulls);
-    new ImageService(registry, settings, builds, pulls, contents, prefetch.fleet())
+    new ImageService(registry, settings, builds.waiter(), pulls, contents, prefetch.fleet())
         .bindTo(node.rpcs());
     new ErasureService(
             registry,

@@ -117,13 +117,19 @@ record NodeFeatures(
     signatures.registerMetrics(node.meters());
     var registrar = new LeaderAssetRegistrar(node.registry(), blobs, copies, signatures, assets);
     var builderd = parts.add(new LazyClientFactory(resources.security()::toBuilderd));
-    BuildWaiter builds =
+    BuildFeature builds =
         BuildFeature.start(
             node,
             BuilderdOptions.read(config),
             registrar,
             builderd,
             resources.raftTracing().builds());
+    resources
+        .security()
+        .access()
+        .onRefusedUpload((upload, why) -> {
+          var _ = builds.uploads().failedElsewhere(upload, why);
+        });
     config
         .get(StorageOptions.DEFAULT_KERNEL)
         .ifPresent(kernel -> DefaultKernel.start(node, blobs, registrar, kernel));
@@ -186,7 +192,7 @@ record NodeFeatures(
     startConsole(node, resources, member);
     return new NodeFeatures(
         node,
-        builds,
+        builds.waiter(),
         watches,
         agents,
         offset,

@@ -2,7 +2,10 @@ package dev.assetmanagerd.server.node;
 
 import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.base.Scheduler;
+import dev.assetmanagerd.build.BuildFeature;
 import dev.assetmanagerd.build.BuildWaiter;
+import dev.assetmanagerd.build.ScriptedBuilderd;
+import dev.assetmanagerd.build.TestBuilds;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.feature.NodeContext;
@@ -20,6 +23,8 @@ import java.util.List;
 
 /** The features of a node that need no Raft node. */
 public final class TestFeatures implements AutoCloseable {
+  public final ScriptedBuilderd builderd = new ScriptedBuilderd();
+  public final BuildFeature builds;
   private final TestContext context;
   private final StoreFeature store;
   private final CoreFeatures core;
@@ -33,8 +38,10 @@ public final class TestFeatures implements AutoCloseable {
       BuildWaiter builds) {
     this.context = context;
     this.store = store;
+    this.builds = TestBuilds.feature(context.node, builds, builderd);
     NodeConnections links = new NodeConnections(List.of(), ConnectionSecurity.PLAIN);
-    this.core = CoreFeatures.start(context.node, config, registry, store, files, builds, links);
+    this.core =
+        CoreFeatures.start(context.node, config, registry, store, files, this.builds, links);
   }
 
   public List<ServerServiceDefinition> services() {

@@ -1,5 +1,6 @@
 package dev.assetmanagerd.access;
 
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailure;
 import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.model.AccessScope;
@@ -20,6 +21,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +45,8 @@ public final class AccessControl implements ServerInterceptor {
   private final RevokedCertificates revoked = new RevokedCertificates(streams::recheck);
   private final LogRateLimiter refusals =
       new LogRateLimiter(REFUSALS_PER_MINUTE, Duration.ofMinutes(1), System::nanoTime);
+
+  private volatile BiConsumer<UploadAssetMetadata, Status> refusedUploads = (upload, why) -> {};
 
   /**
    * What a call has shown. It is kept for as long as a stream is open.
@@ -74,6 +78,11 @@ public final class AccessControl implements ServerInterceptor {
   /** The client certificate and the token that expire next. */
   public Stream<CredentialExpiry> nextExpiries() {
     return Stream.concat(callers.nextExpiry().stream(), tokens.nextExpiry().stream());
+  }
+
+  /** Sets who is told of the uploads that are refused for lack of a right. It must not block. */
+  public void onRefusedUpload(BiConsumer<UploadAssetMetadata, Status> listener) {
+    refusedUploads = listener;
   }
 
   public RevokedCertificates revoked() {
@@ -271,6 +280,11 @@ public final class AccessControl implements ServerInterceptor {
     trailers.put(RequestId.HEADER, described.requestId());
     if (why.getCode() == Status.Code.UNAVAILABLE) {
       trailers.put(CallFailure.OUTCOME, "unchanged");
+    }
+    if (why.getCode() == Status.Code.PERMISSION_DENIED
+        && RefusedUpload.isUpload(call.getMethodDescriptor())) {
+      return new RefusedUpload<>(
+          call, () -> call.close(why, trailers), upload -> refusedUploads.accept(upload, why));
     }
     call.close(why, trailers);
     return new ServerCall.Listener<>() {};

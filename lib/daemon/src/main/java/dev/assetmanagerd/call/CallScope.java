@@ -2,6 +2,7 @@ package dev.assetmanagerd.call;
 
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.base.Await;
@@ -113,6 +114,16 @@ public final class CallScope {
     CallScope scope = new CallScope(CallHeaders.none(), "", null, origin);
     scope.completion = completion;
     return scope;
+  }
+
+  /** Gives the asset that this call registers a metadata.json, unless that is empty. */
+  public void registersWith(ByteString metadata) {
+    if (!metadata.isEmpty()) {
+      Consumer<Command.Builder> before = completion;
+      completion =
+          before.andThen(
+              command -> command.getRegisterAssetBuilder().getBuiltBuilder().setMetadata(metadata));
+    }
   }
 
   /** The scope of the call that the current thread serves. */

@@ -185,6 +185,11 @@ public enum FormatFeature {
   /** A late report of an earlier run changes nothing about a VM's owner. */
   REPORTS_IN_ORDER(12),
 
+  /**
+   * An image that exists can be built again, and a build keeps a request key that builderd has not
+   * answered.
+   */
+  REBUILDS(13),
   /** The registry records which asset each container image's name stands for. */
   IMAGE_NAMES(13);
 
