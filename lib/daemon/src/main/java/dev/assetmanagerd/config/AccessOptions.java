@@ -45,7 +45,8 @@ public final class AccessOptions {
       ALL.add("CORS_ORIGINS", OptionTypes.ORIGINS, "none")
           .help(
               "Origins of web pages whose scripts may call the API, such as"
-                  + " `https://console.example.com`, separated by commas. `none`: no page may.");
+                  + " `https://console.example.com`, separated by commas. `none`: no page may."
+                  + " Without TLS, also list each further name under which browsers open the console.");
 
   public static final Option<Boolean> CONSOLE_ENABLED =
       ALL.add("CONSOLE_ENABLED", OptionTypes.BOOL, "true")

@@ -124,7 +124,7 @@ public record AgentConfig(
   }
 
   /** The kernel's name needs no lookup, which could hang while DNS is down. */
-  private static String hostName() throws IOException {
+  public static String hostName() throws IOException {
     Path file = Path.of("/proc/sys/kernel/hostname");
     return Files.exists(file)
         ? Files.readString(file).strip()

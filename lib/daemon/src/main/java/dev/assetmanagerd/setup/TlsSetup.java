@@ -212,6 +212,11 @@ public final class TlsSetup implements AutoCloseable {
     return tls;
   }
 
+  /** The configuration that this was opened with. */
+  public NodeConfig config() {
+    return config;
+  }
+
   /** Whether clients can connect without a certificate. Each of their calls is still checked. */
   public boolean isCertificateOptional() {
     return certificateOptional;

@@ -117,7 +117,7 @@ public final class HttpServers {
   /** A server for other nodes and for clients. */
   public static ServerBuilder secured(HostPort address, TlsSetup security) {
     if (security.tls().isEmpty()) {
-      return plain(address);
+      return plain(address).decorator(new RebindingGuard(security.config()));
     }
     NodeTls tls = security.tls().get();
     RejectedCertificateLog clients = new RejectedCertificateLog(tls.known());

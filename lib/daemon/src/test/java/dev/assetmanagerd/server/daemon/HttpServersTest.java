@@ -11,6 +11,7 @@ import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerBuilder;
 import dev.assetmanagerd.access.LimitKind;
 import dev.assetmanagerd.access.LimitRejectionCounters;
+import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.HostPort;
 import dev.assetmanagerd.config.LimitOptions;
@@ -34,6 +35,8 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
 class HttpServersTest {
@@ -54,9 +57,12 @@ class HttpServersTest {
             Map.of(
                 LimitOptions.MAX_CLIENT_CONNECTIONS.variable(),
                 "" + CLIENT_CONNECTIONS,
+                AccessOptions.CORS_ORIGINS.variable(),
+                "http://allowed.test:81",
                 LimitOptions.IDLE_TIMEOUT.variable(),
                 idleTimeout.toMillis() + "ms"));
-    ServerBuilder builder = HttpServers.plain(new HostPort("127.0.0.1", 0));
+    ServerBuilder builder =
+        HttpServers.plain(new HostPort("127.0.0.1", 0)).decorator(new RebindingGuard(config));
     HttpServers.limit(builder, config, refusals);
     Server started =
         builder
@@ -95,6 +101,42 @@ class HttpServersTest {
         .atMost(Duration.ofSeconds(20))
         .pollInterval(Duration.ofMillis(200))
         .until(() -> refuses(trickling, "x: y\r\n"));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          403 | shop.test:80        | origin: http://shop.test:80
+          403 | shop.test           | origin: null
+          403 | shop.test           | user-agent: Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko)
+          403 | 127.0.0.1.shop.test | sec-fetch-site: same-origin
+          200 | shop.test           | user-agent: curl/8
+          200 | shop.test           | user-agent: Mozilla/5.0 (Windows NT 10.0) PowerShell/7.5
+          200 | shop.test           | sec-fetch-mode: cors
+          200 | proxy.test          | origin: https://proxy.test
+          200 | node.test           | origin: http://allowed.test:81
+          200 | Allowed.test:81     | sec-fetch-site: none
+          200 | localhost:80        | origin: http://localhost:80
+          200 | 10.0.0.1:80         | origin: http://10.0.0.1:80
+          200 | [::1]:80            | origin: http://[::1]:80
+          200 | [::1]               | origin: http://[::1]
+          """)
+  void onlyBrowsersMustUseANameOfTheServer(int status, String host, String header)
+      throws Exception {
+    Socket socket = connect();
+    send(
+        socket,
+        "GET /quick HTTP/1.1\r\nconnection: close\r\nhost: %s\r\n%s\r\n\r\n"
+            .formatted(host, header));
+
+    assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+        .startsWith("HTTP/1.1 " + status)
+        .contains(
+            status == 200
+                ? "quick"
+                : "add http://" + host + " to UNKEY_ASSETMANAGERD_CORS_ORIGINS");
   }
 
   @Test
