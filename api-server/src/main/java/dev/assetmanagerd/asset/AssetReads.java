@@ -192,7 +192,7 @@ public final class AssetReads {
 
   private String fetched(Asset asset, Deadline deadline) {
     Duration timeout = Duration.ofNanos(Math.max(0, deadline.timeRemaining(TimeUnit.NANOSECONDS)));
-    try (LocalBlob file = files.hold(asset, timeout)) {
+    try (LocalBlob file = files.hold(asset, timeout, /* signed= */ false)) {
       return file.path().toString();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

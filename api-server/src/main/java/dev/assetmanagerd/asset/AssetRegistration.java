@@ -31,6 +31,7 @@ import dev.assetmanagerd.storage.blob.BlobReader;
 import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.VerifiedAttribute;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -229,7 +230,14 @@ public final class AssetRegistration {
   private Sha256 digest(BlobReader store, StorageBackend backend, BlobStat stat, Deadline deadline)
       throws IOException {
     try {
-      return content.digest(backend, store, stat, deadline);
+      Sha256 digest = content.digest(backend, store, stat, deadline);
+      if (backend == StorageBackend.STORAGE_BACKEND_LOCAL) {
+        store
+            .localFile(stat.location())
+            .ifPresent(
+                file -> VerifiedAttribute.put(file, digest, stat.sizeBytes(), stat.lastModified()));
+      }
+      return digest;
     } catch (NoSuchFileException e) {
       throw nothingAt(backend, stat.location());
     }

@@ -76,7 +76,7 @@ record PullClusterAccess(
               + ApiErrors.quoted(asset.getId())
               + " holds the secrets of a VM, so no image is made from it");
     }
-    return files.hold(asset, fetchTimeout);
+    return files.hold(asset, fetchTimeout, /* signed= */ false);
   }
 
   InputStream open(Asset asset) throws IOException {

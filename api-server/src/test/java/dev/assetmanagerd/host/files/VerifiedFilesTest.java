@@ -17,6 +17,7 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -73,6 +74,19 @@ class VerifiedFilesTest {
     }
     assertThat(reads).hasValue(1);
     assertThat(files.isRight(file, digest, "", LONG)).as("remembered").isTrue();
+    assertThat(reads).hasValue(1);
+  }
+
+  @Test
+  void laterProcessReadsOnlyAFileThatHasChanged() throws Exception {
+    mayRead.countDown();
+    assertThat(new VerifiedFiles().isRight(file, digest, "", LONG)).isTrue();
+
+    assertThat(files.isUnchangedOrRight(file, digest, "", LONG)).isTrue();
+    assertThat(reads).hasValue(0);
+
+    Files.setLastModifiedTime(file, FileTime.fromMillis(0));
+    assertThat(files.isUnchangedOrRight(file, digest, "", LONG)).isTrue();
     assertThat(reads).hasValue(1);
   }
 

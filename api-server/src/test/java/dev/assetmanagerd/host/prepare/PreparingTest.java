@@ -37,6 +37,9 @@ import dev.assetmanagerd.prepare.ReadyCopyAssetLookup;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.server.node.ServiceFixture;
+import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.VerifiedAttribute;
+import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -46,6 +49,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -221,6 +225,21 @@ class PreparingTest {
     assertThat(fields(failureOf("k", "k"))).containsExactly("asset_ids");
     assertThat(fields(failureOf())).containsExactly("asset_ids");
     assertThat(fields(failureOf("../k"))).containsExactly("asset_ids");
+    assertThat(service.vmRoot).doesNotExist();
+  }
+
+  @Test
+  void blobThatWasOverwrittenInTheStoreIsNotPlaced() throws Exception {
+    Asset asset = service.upload(rootfs("r").setId("r"), bytes(10, 1));
+    assertThat(
+            VerifiedAttribute.isOn(
+                blob(asset), new Sha256(asset.getChecksum()), FileVersion.of(blob(asset))))
+        .as("an upload need not be read again")
+        .isTrue();
+    assertThat(blob(asset).toFile().setWritable(true)).isTrue();
+    Files.setLastModifiedTime(Files.write(blob(asset), bytes(10, 2)), FileTime.fromMillis(0));
+
+    assertThat(failureOf("r").getStatus().getCode()).isEqualTo(Status.Code.DATA_LOSS);
     assertThat(service.vmRoot).doesNotExist();
   }
 

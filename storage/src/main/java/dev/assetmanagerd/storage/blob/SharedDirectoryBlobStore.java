@@ -219,7 +219,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
       Path shard = durableShard(digest);
       Path target = shard.resolve(ConfinedDirectory.lastName(location));
       if (!StaleNfsHandleRetry.retrying(() -> isWhole(target, sizeBytes))) {
-        publish(staged, target, sizeBytes);
+        publish(staged, target, digest, sizeBytes);
       }
       // Sync even if the blob existed: another node may have renamed it without syncing yet.
       StaleNfsHandleRetry.retryingAction(() -> DurableFiles.syncDirectory(shard));
@@ -242,7 +242,7 @@ public final class SharedDirectoryBlobStore implements BlobStore {
         DurableFiles.syncDirectory(directory);
         directory = directory.resolve(names[i]);
       }
-      publish(staged, directory.resolve(names[names.length - 1]), sizeBytes);
+      publish(staged, directory.resolve(names[names.length - 1]), digest, sizeBytes);
       DurableFiles.syncDirectory(directory);
     } finally {
       DurableFiles.discard(staged);
@@ -373,7 +373,8 @@ public final class SharedDirectoryBlobStore implements BlobStore {
     }
   }
 
-  private void publish(Path staged, Path target, long sizeBytes) throws IOException {
+  private void publish(Path staged, Path target, Sha256 digest, long sizeBytes) throws IOException {
+    VerifiedAttribute.put(staged, digest, sizeBytes, Files.getLastModifiedTime(staged).toInstant());
     String mode = FileModes.seal(staged);
     DurableFiles.syncFile(staged);
     try {

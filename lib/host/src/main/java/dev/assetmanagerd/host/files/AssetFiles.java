@@ -44,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  * cache from all others. Thread-safe; blocks for I/O.
  */
 public final class AssetFiles {
+  private static final Duration LONGEST_VERIFICATION = Duration.ofHours(1);
 
   private final Map<StorageBackend, BlobReader> readers;
   private final RemoteAssetSources copies;
@@ -129,15 +130,37 @@ public final class AssetFiles {
    * @param timeout how long to wait for bytes that must be fetched
    */
   public LocalBlob hold(Asset asset, Duration timeout) throws IOException {
-    return hold(asset, timeout, false);
+    return holdAwaited(asset, timeout, false);
   }
 
   /**
-   * The same for a member of a set.
+   * The same for bytes that nothing verifies on their way to a VM. A file of a local store is
+   * verified first, if it has changed since its last verification.
    *
    * @param signed whether a signature on its set needs the SHA-256
    */
   public LocalBlob hold(Asset asset, Duration timeout, boolean signed) throws IOException {
+    LocalBlob file = holdAwaited(asset, timeout, signed);
+    if (file instanceof FileOfStore && Sha256.isDigest(asset.getChecksum())) {
+      // The reading goes on if the caller gives up, so that the next call need not begin again.
+      Context lasting = Context.current().fork();
+      Context callers = lasting.attach();
+      try {
+        if (!verified.isUnchangedOrRight(
+            file.path(),
+            new Sha256(asset.getChecksum()),
+            trustedDigest(asset, signed),
+            LONGEST_VERIFICATION)) {
+          throw reported(asset, AssetErrors.wrong(asset));
+        }
+      } finally {
+        lasting.detach(callers);
+      }
+    }
+    return file;
+  }
+
+  private LocalBlob holdAwaited(Asset asset, Duration timeout, boolean signed) throws IOException {
     awaited.add(asset.getChecksum());
     try {
       return hold(asset, timeout, UnaryOperator.identity(), signed);

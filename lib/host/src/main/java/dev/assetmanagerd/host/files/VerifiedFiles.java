@@ -2,6 +2,7 @@ package dev.assetmanagerd.host.files;
 
 import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.storage.blob.VerifiedAttribute;
 import dev.assetmanagerd.storage.file.FileVersion;
 import dev.assetmanagerd.storage.file.SparseReader;
 import dev.assetmanagerd.storage.stream.StreamDigester;
@@ -97,6 +98,15 @@ final class VerifiedFiles {
     }
   }
 
+  /**
+   * Like {@link #isRight}, but also relies on the verification of an upload or an earlier process.
+   */
+  boolean isUnchangedOrRight(Path file, Sha256 digest, String sparseDigest, Duration timeout)
+      throws IOException {
+    return VerifiedAttribute.isOn(file, digest, FileVersion.of(file))
+        || isRight(file, digest, sparseDigest, timeout);
+  }
+
   /** Makes the next {@link #isRight} read the file again. */
   void forget(Sha256 digest) {
     synchronized (verified) {
@@ -170,6 +180,8 @@ final class VerifiedFiles {
       return false;
     }
     if (reading.version().equals(FileVersion.of(reading.file()))) {
+      VerifiedAttribute.put(
+          reading.file(), reading.digest(), size, reading.version().time().toInstant());
       synchronized (verified) {
         verified.put(reading.digest(), reading);
       }
