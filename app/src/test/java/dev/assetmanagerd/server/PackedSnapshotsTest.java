@@ -97,6 +97,16 @@ class PackedSnapshotsTest extends SnapshotFixture {
                     "--to=" + directory.resolve("expanded")))
         .isZero();
     assertThat(directory.resolve("expanded")).binaryContent().isEqualTo(memory);
+    assertThat(
+            ProgramRun.of(
+                    "set",
+                    "expand",
+                    blob(member(big2)),
+                    "--base",
+                    blob(member(big1)),
+                    "--to=/dev/null")
+                .exitCode())
+        .isZero();
 
     Path first = other.lastVm().resolve("memory");
     soon(() -> assertThat(other.savedIds()).contains(big2));

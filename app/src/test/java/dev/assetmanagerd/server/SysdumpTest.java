@@ -3,6 +3,7 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -14,6 +15,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
@@ -61,7 +64,7 @@ class SysdumpTest {
   }
 
   @Test
-  void backupAndSysdumpArePrivateAndDestroyNoLink() throws Exception {
+  void backupAndSysdumpArePrivateAndDestroyNoLinkOrFifo() throws Exception {
     TestNode node = servers.node(directory);
     String endpoint = "--endpoint=127.0.0.1:" + node.port;
     node.launch();
@@ -88,6 +91,20 @@ class SysdumpTest {
           .isEqualTo("rw-------");
       assertThat(readable).hasContent("of somebody else");
       assertThat(folder.toFile().list()).containsExactlyInAnyOrder("link", "file", "file.part");
+
+      Path fifo = folder.resolve("fifo");
+      assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
+      FutureTask<byte[]> piped =
+          new FutureTask<>(() -> {
+            try (var archive =
+                new GzipCompressorInputStream(new ByteArrayInputStream(Files.readAllBytes(fifo)))) {
+              return archive.readAllBytes();
+            }
+          });
+      Thread.ofPlatform().daemon().start(piped);
+      node.run(command.get(0), command.get(1), command.get(2), fifo.toString());
+      assertThat(piped.get(1, TimeUnit.MINUTES)).isNotEmpty();
+      assertThat(Files.isRegularFile(fifo)).isFalse();
     }
   }
 

@@ -10,6 +10,7 @@ import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.base.OptionConverters;
+import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.SecretFile;
 import dev.assetmanagerd.cli.base.TextTable;
@@ -78,7 +79,9 @@ public final class BackupCommands {
     @Option(
         names = "--to",
         paramLabel = "FILE",
-        description = "Writes the backup to a local file, which must not exist yet.")
+        converter = OptionConverters.FileNamesOrStream.class,
+        description =
+            "Writes the backup to a new local file, to a FIFO, or with - to standard output.")
     private @Nullable Path target;
 
     @Option(
@@ -111,8 +114,10 @@ public final class BackupCommands {
                           .setKeepSeconds(seconds("--keep-for", keepFor))
                           .build())
                   .getBackup()
-              : toFile(client, target.toAbsolutePath());
-      return print(made, table(List.of(made)));
+              : toFile(client, target);
+      return target != null && OutputFile.of(target).isStandardOutput()
+          ? ExitCodes.OK
+          : print(made, table(List.of(made)));
     }
 
     private Backup toFile(NodeClient client, Path file) throws IOException {
@@ -148,7 +153,10 @@ public final class BackupCommands {
     }
   }
 
-  @Command(name = "list", description = "Lists the backups that the cluster knows.")
+  @Command(
+      name = "list",
+      description =
+          "Lists the backups that the cluster knows. The state is \"missing\" if the node does not find the whole file.")
   static final class ListCommand extends RemoteCommand {
     @Option(
         names = "--in-store",

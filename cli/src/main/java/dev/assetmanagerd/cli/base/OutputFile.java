@@ -195,6 +195,27 @@ public final class OutputFile {
     syncName(path);
   }
 
+  /**
+   * Creates a private file in which to complete the content. For a stream, it is in the temporary
+   * directory, so that the reader gets only verified bytes.
+   */
+  public Path newPart() throws IOException {
+    var mode = PosixFilePermissions.asFileAttribute(PRIVATE);
+    Path part =
+        isRegular()
+            ? Files.createTempFile(path.resolveSibling("."), ".assetmanagerd.", ".part", mode)
+            : Files.createTempFile("assetmanagerd.", ".part", mode);
+    part.toFile().deleteOnExit();
+    return part;
+  }
+
+  /** Writes a complete part to a file that is not regular. Waits for the reader of a FIFO. */
+  public void stream(Path part) throws IOException {
+    try (OutputStream out = openInPlace()) {
+      Files.copy(part, out);
+    }
+  }
+
   static void syncName(Path file) throws IOException {
     try {
       DurableFiles.syncDirectory(file.resolveSibling("."));

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.cli.cluster;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
+import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.SecretFile;
 import dev.assetmanagerd.cli.base.TextTable;
@@ -42,7 +43,7 @@ final class SysdumpCommand extends RemoteCommand {
       names = {"-f", "--file"},
       paramLabel = "FILE.tgz",
       required = true,
-      description = "The archive to write, which must not exist yet.")
+      description = "The archive to write: a new file, or a FIFO.")
   private Path file = Path.of("");
 
   @Override
@@ -65,7 +66,9 @@ final class SysdumpCommand extends RemoteCommand {
       }
       archive.finish();
     }
-    print(table, true);
+    if (!OutputFile.of(file).isStandardOutput()) {
+      print(table, true);
+    }
     return ExitCodes.OK;
   }
 

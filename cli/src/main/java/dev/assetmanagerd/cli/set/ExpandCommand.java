@@ -64,9 +64,12 @@ final class ExpandCommand extends PrintingCommand {
       SetFile file = Packs.describe(pack);
       Optional<LayeredPack> layered = LayeredPack.read(pack);
       List<Path> members = layered.isPresent() ? withLayers(layered.get()) : withBase(file);
-      require(Files.notExists(to) || Files.isRegularFile(to), "--to: %s is not a regular file", to);
-      expand(file, members, to, OutputFile.of(to).secret());
-      return print(file, "expanded to " + TextTable.size(file.getSizeBytes()));
+      require(!Files.isDirectory(to), "--to: %s is a directory", to);
+      OutputFile target = OutputFile.of(to).secret();
+      expand(file, members, target);
+      return target.isStandardOutput()
+          ? ExitCodes.OK
+          : print(file, "expanded to " + TextTable.size(file.getSizeBytes()));
     } catch (BadPackException e) {
       err()
           .println(
@@ -120,13 +123,16 @@ final class ExpandCommand extends PrintingCommand {
   }
 
   /** The target appears only when it is verified. */
-  static void expand(SetFile file, List<Path> members, Path path, OutputFile target)
-      throws IOException {
-    Path part = Files.createTempFile(DurableFiles.directoryOf(path), ".expanding", ".part");
+  static void expand(SetFile file, List<Path> members, OutputFile target) throws IOException {
+    Path part = target.newPart();
     try {
       Packs.expand(file, members, part, new PackThreads());
-      DurableFiles.syncFile(part);
-      target.publish(part);
+      if (target.isRegular()) {
+        DurableFiles.syncFile(part);
+        target.publish(part);
+      } else {
+        target.stream(part);
+      }
     } finally {
       Files.deleteIfExists(part);
     }

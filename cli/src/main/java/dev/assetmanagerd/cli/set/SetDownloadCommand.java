@@ -156,7 +156,7 @@ final class SetDownloadCommand extends RemoteCommand {
                 .download(ids.getOrDefault(checksum, ""), checksum, client, progress, err())
                 .orElseThrow());
       }
-      ExpandCommand.expand(file, members, directory.resolve(file.getName()), target);
+      ExpandCommand.expand(file, members, target);
     } catch (BadPackException e) {
       throw new CallFailedException(Status.Code.DATA_LOSS, file.getName() + ": " + e.getMessage());
     }
