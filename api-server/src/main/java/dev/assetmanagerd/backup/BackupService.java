@@ -1,6 +1,7 @@
 package dev.assetmanagerd.backup;
 
 import com.google.protobuf.ByteString;
+import dev.assetmanagerd.backup.v1.Backup.State;
 import dev.assetmanagerd.backup.v1.BackupHeader;
 import dev.assetmanagerd.backup.v1.BackupServiceGrpc;
 import dev.assetmanagerd.backup.v1.BackupTrailer;
@@ -16,6 +17,7 @@ import dev.assetmanagerd.backup.v1.StreamBackupRequest;
 import dev.assetmanagerd.backup.v1.StreamBackupResponse;
 import dev.assetmanagerd.backup.v1.VerifyBackupRequest;
 import dev.assetmanagerd.backup.v1.VerifyBackupResponse;
+import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.FlowControlledStream;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.leader.LeaderJobs;
@@ -30,8 +32,13 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +46,7 @@ import java.util.concurrent.TimeUnit;
 /** The backup service for operators. Each call has its own thread. */
 final class BackupService implements BackupServiceGrpc.AsyncService {
   private static final Duration IDLE_MAX = Duration.ofMinutes(2);
+  private static final Duration CHECK_MAX = Duration.ofSeconds(5);
   private static final int CHUNK_BYTES = 256 << 10;
   private static final Duration KEEP_MAX = Duration.ofDays(3_650);
 
@@ -178,12 +186,54 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
           registry.awaitLinearizable();
           ListBackupsResponse.Builder all =
               ListBackupsResponse.newBuilder().setHasPlace(place.isPresent());
-          registry.known().forEach(backup -> all.addBackups(message(backup)));
+          all.addAllBackups(checked(registry.known()));
           if (request.getInStore()) {
             StoredBackupName.list(blobs.files()).forEach(backup -> all.addInStore(message(backup)));
           }
           return all.build();
         });
+  }
+
+  /**
+   * Looks for the files, but not for long, because the list is needed most when something hangs.
+   */
+  private List<dev.assetmanagerd.backup.v1.Backup> checked(List<Backup> backups) {
+    Map<String, State> found = new ConcurrentHashMap<>();
+    List<Backup> stored =
+        backups.stream()
+            .filter(backup ->
+                backup.getState() == Backup.State.STATE_COMPLETE && !backup.getLocation().isEmpty())
+            .toList();
+    stored.forEach(backup -> found.put(backup.getId(), State.STATE_UNCHECKED));
+    place.ifPresent(files -> {
+      var _ =
+          Await.failure(
+              CompletableFuture.runAsync(
+                  () -> lookFor(stored, files, found), Thread::startVirtualThread),
+              CHECK_MAX);
+    });
+    return backups.stream()
+        .map(this::message)
+        .map(backup ->
+            backup.toBuilder()
+                .setState(found.getOrDefault(backup.getId(), backup.getState()))
+                .build())
+        .toList();
+  }
+
+  private static void lookFor(
+      List<Backup> backups, BackupDestination files, Map<String, State> found) {
+    try {
+      for (Backup backup : backups.reversed()) {
+        if (files.covers(backup.getLocation())) {
+          boolean whole =
+              files.size(backup.getLocation()).equals(OptionalLong.of(backup.getSizeBytes()));
+          found.put(backup.getId(), whole ? State.STATE_COMPLETE : State.STATE_MISSING);
+        }
+      }
+    } catch (IOException e) {
+      // The others stay unchecked. The leader's own check logs the reason.
+    }
   }
 
   @Override
@@ -288,7 +338,7 @@ final class BackupService implements BackupServiceGrpc.AsyncService {
 
   private static dev.assetmanagerd.backup.v1.Backup message(StoredBackupName backup) {
     return dev.assetmanagerd.backup.v1.Backup.newBuilder()
-        .setState(dev.assetmanagerd.backup.v1.Backup.State.STATE_COMPLETE)
+        .setState(State.STATE_COMPLETE)
         .setLocation(backup.url())
         .setBegunAt(backup.madeAt().getEpochSecond())
         .setCompletedAt(backup.madeAt().getEpochSecond())

@@ -26,7 +26,9 @@ class BackupCommandsTest {
 
     String id = node.run("backup", "list", "-o", "name").strip();
     Path file = kept.resolve(Objects.requireNonNull(kept.toFile().list())[0]);
+    assertThat(node.run("backup", "list")).contains(" complete ");
     Files.delete(file);
+    assertThat(node.run("backup", "list")).contains(" missing ");
     assertThatThrownBy(() -> node.run("backup", "forget", id)).hasMessageContaining("is not there");
     Files.createDirectories(file.resolve("in-the-way"));
     assertThatThrownBy(() -> node.run("backup", "forget", id))
