@@ -24,6 +24,7 @@ import dev.assetmanagerd.registry.retention.Keeper;
 import dev.assetmanagerd.registry.retention.RetentionPolicy;
 import dev.assetmanagerd.registry.table.blob.BlobHolders.Holder;
 import dev.assetmanagerd.settings.GarbageOptions;
+import dev.assetmanagerd.store.StoreOwnership;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.Comparator;
@@ -86,6 +87,9 @@ final class GarbageExplanation {
     boolean collectable = response.getReasonsCount() == 0;
     if (collectable) {
       response.addReasons(collectable(asset, policy, now));
+      if (view.recoveryRecords().unswept().isPresent()) {
+        response.addReasons(reason(Kind.KIND_ON_HOLD, StoreOwnership.HOLD));
+      }
     }
     String sharing = sharing(view, asset);
     if (!sharing.isEmpty()) {

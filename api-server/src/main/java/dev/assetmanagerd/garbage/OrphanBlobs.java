@@ -72,13 +72,14 @@ final class OrphanBlobs {
   /**
    * The result of listing the whole store.
    *
-   * @param orphans sizes by location; not complete if there are too many
+   * @param orphans sizes by location
+   * @param complete false if there are too many orphans for one sweep
    * @param listed number of blobs in the store, of any age
    * @param unexplained the orphans that may still be needed: all but the saves of VMs, and uploads
    *     that were abandoned while this process ran. An earlier one may have lost its record in a
    *     rollback too short to detect
    */
-  record Found(Map<String, Long> orphans, long listed, Set<String> unexplained) {}
+  record Found(Map<String, Long> orphans, boolean complete, long listed, Set<String> unexplained) {}
 
   /**
    * Looks for orphans.
@@ -92,7 +93,8 @@ final class OrphanBlobs {
       blobs.forEach(search::add);
     }
     search.checkBatch();
-    return new Found(search.orphans, search.listed, search.unexplained);
+    return new Found(
+        search.orphans, search.orphans.size() < MAX_FOUND, search.listed, search.unexplained);
   }
 
   /**

@@ -210,7 +210,7 @@ final class OrphanSweep {
     reconciler.reconcileAll(plan.dryRun(), found.orphans()::remove).requireReadable();
     if (plan.asked() && isRecoveryYoungerThan(plan.minAge())) {
       report.warn(
-          "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. If the store is complete, use --min-age 1s"
+          "no blob is deleted within %s of a recovery, because the records of saves may still be arriving from a replica. So the hold stays, and no image is collected on schedule. Run gc sweep again later, or use --min-age 1s if the store is complete"
               .formatted(DurationFormatter.text(plan.minAge().toSeconds())));
       if (!plan.dryRun()) {
         return;
@@ -247,9 +247,24 @@ final class OrphanSweep {
       // After a recovery, purging leaves the blobs of images in the store.
       orphans.condemn(CallScope.current(), plan.term(), held, new SweepReport(), check);
       orphans.condemn(CallScope.current(), plan.term(), found.orphans(), report, check);
-      if (ownership.keepsOrphans() && !leavesYounger(found, check)) {
-        ownership.keepOrphans(false);
+      if (ownership.keepsOrphans()) {
+        liftHold(found, report);
       }
+    }
+  }
+
+  /**
+   * The blobs that were too young for this sweep are younger than the hold, too, so it does not
+   * wait for them. Scheduled sweeps spare those that they cannot explain.
+   */
+  private void liftHold(OrphanBlobs.Found found, SweepReport report) {
+    if (found.complete()) {
+      ownership.keepOrphans(false);
+    }
+    if (ownership.keepsOrphans()) {
+      report.warn("the hold stays, and no image is collected on schedule; run gc sweep again");
+    } else {
+      report.liftedHold();
     }
   }
 
@@ -282,14 +297,6 @@ final class OrphanSweep {
         orphans.seenFor(plan.minAge(), found.orphans()),
         report,
         check);
-  }
-
-  /** Nobody has seen the blobs that were too young for this sweep, so they stay protected. */
-  private boolean leavesYounger(OrphanBlobs.Found found, Runnable check) throws IOException {
-    return !found
-        .orphans()
-        .keySet()
-        .containsAll(orphans.find(Duration.ZERO, check).orphans().keySet());
   }
 
   /**

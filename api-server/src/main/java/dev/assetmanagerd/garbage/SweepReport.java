@@ -47,6 +47,10 @@ final class SweepReport {
     response.addWarnings(text);
   }
 
+  void liftedHold() {
+    response.setHoldLifted(true);
+  }
+
   void uploads(int count) {
     response.setEndedUploadCount(count);
   }

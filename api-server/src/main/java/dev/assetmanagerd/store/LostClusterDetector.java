@@ -64,7 +64,7 @@ public final class LostClusterDetector implements ServerInterceptor {
           WatchServiceGrpc.SERVICE_NAME);
 
   private volatile BooleanSupplier onForeignStore = () -> false;
-  private volatile Supplier<Optional<String>> refusal = Optional::empty;
+  private volatile Supplier<Optional<String>> duty = Optional::empty;
   private volatile Optional<String> advice = Optional.empty();
 
   /** A joining node is empty at first, too, so the advice stands only once it has caught up. */
@@ -78,7 +78,12 @@ public final class LostClusterDetector implements ServerInterceptor {
             (ownership.mayRefuse() && ownership.generation() == 0)
                 || (ownership.identity().mismatch().isPresent()
                     && node.registry().<Boolean>readLocal(LostClusterDetector::isEmpty));
-    refusal = ownership::refusal;
+    duty =
+        () ->
+            ownership
+                .refusal()
+                .map("no VM is resumed, and no blob is deleted: "::concat)
+                .or(() -> Optional.of(StoreOwnership.HOLD).filter(_ -> ownership.keepsOrphans()));
     ownership.identity().refuseWritesDuring(this::notice);
     Runnable update = () -> update(node.registry(), ownership);
     update.run();
@@ -131,11 +136,13 @@ public final class LostClusterDetector implements ServerInterceptor {
     }
   }
 
-  /** The {@link #notice}, or any other reason why the cluster still waits for "vm recover". */
+  /**
+   * The {@link #notice}, or any other reason why the cluster still waits for "vm recover" or "gc
+   * sweep".
+   */
   public Optional<String> noticeOrRefusal() {
     try {
-      return notice()
-          .or(() -> refusal.get().map("no VM is resumed, and no blob is deleted: "::concat));
+      return notice().or(duty);
     } catch (RegistryException e) {
       return Optional.empty(); // as in notice()
     }

@@ -42,6 +42,10 @@ public final class StoreOwnership {
   /** All clusters must agree on it, so it is not an option. */
   public static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
 
+  /** What operators must know while the cluster {@linkplain #keepsOrphans() keeps orphans}. */
+  public static final String HOLD =
+      "since a recovery, no image is collected on schedule; to lift this hold, check \"gc sweep --dry-run --min-age 1s\" for images that you need, and then run \"gc sweep\"";
+
   private static final Duration HINT_INTERVAL = Duration.ofMillis(250);
 
   /** When the markers of a store last agreed with the registry. */

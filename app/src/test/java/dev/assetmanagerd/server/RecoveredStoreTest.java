@@ -3,7 +3,10 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.base.DurableFiles;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -37,7 +40,21 @@ class RecoveredStoreTest extends VmFixture {
     double before = refusedSweeps();
     soon(() -> assertThat(refusedSweeps()).isGreaterThan(before + 1));
     assertThat(blob).exists();
-    soon(() -> node.run("gc", "sweep"));
+    Path later = Files.writeString(directory.resolve("later"), "uploaded after the recovery");
+    node.run("asset", "upload", later.toString(), "--id=later", "--type=initrd");
+    assertThat(node.run("gc", "explain", "later", "--max-age=0s")).contains("lift this hold");
+    assertThat(node.run("cluster", "status", "-o", "json")).contains("lift this hold");
+
+    // The hold does not wait for a blob that is younger than itself.
+    Path young = blob.resolveSibling(blob.getParent().getFileName() + "0".repeat(62));
+    Files.writeString(young, "copied into the store just now");
+    Files.setLastModifiedTime(blob, FileTime.fromMillis(0));
+    servers.advance(Duration.ofMinutes(6));
+    soon(() -> assertThat(node.run("gc", "sweep", "--min-age=5m")).contains("is lifted"));
     soon(() -> assertThat(blob).doesNotExist());
+    assertThat(node.run("cluster", "status", "-o", "json")).doesNotContain("hold");
+    double lifted = refusedSweeps();
+    soon(() -> assertThat(refusedSweeps()).isGreaterThan(lifted + 1));
+    assertThat(young).exists();
   }
 }

@@ -169,7 +169,7 @@ class RecoveryDrillsTest extends DrillFixture {
     assertThat(recover(", 'dryRun': true"))
         .containsEntry("tried", "diverged")
         .isEqualTo(recover(""));
-    assertThat(warningsOfStatus()).isEmpty();
+    assertThat(warningsOfStatus()).hasLineCount(1).contains("lift this hold");
     assertThat(intactSaves("tried")).startsWith(real).contains(drill);
     newHost();
     assertThat(resumed("tidied")).endsWith("tidied real");

@@ -221,6 +221,9 @@ public final class GarbageCommand extends MutatingCommand {
                   response.getOrphanBlobCount(),
                   TextTable.size(response.getOrphanBytes()),
                   response.getAssetWithoutBlobCount()));
+      if (response.getHoldLifted()) {
+        lines.add("the hold of the recovery is lifted, so images are collected on schedule again");
+      }
       return print(response, String.join("\n", lines));
     }
   }
