@@ -210,6 +210,17 @@ final class AgentApi {
     Predicate<Asset> visible = visibleToCaller();
     QueryAssetsRequest asked = call.request();
     AssetQuery query = AssetRequestChecks.query(asked);
+    if (AssetRequestChecks.forcesRebuild(asked)) {
+      // The next VM of this host should get the new image, too.
+      return offline.unlessAway(
+          scope,
+          () -> {
+            var reply = calls.forward(call);
+            var _ = reply.thenRun(assets.recent()::clear);
+            return reply;
+          },
+          () -> offline.query(asked.getChannel(), query, visible));
+    }
     Supplier<CompletableFuture<Reply<QueryAssetsResponse>>> online =
         () ->
             scope.hasDefaultConsistency()

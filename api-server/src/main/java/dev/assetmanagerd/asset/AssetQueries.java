@@ -68,7 +68,7 @@ public final class AssetQueries {
   /**
    * The result of a query.
    *
-   * @param wanted the build to request; empty if assets were found or no build is wanted
+   * @param wanted the build to request; empty if no build is wanted or needed
    */
   private record Found(AssetPage page, Optional<RequestBuild> wanted) {}
 
@@ -95,10 +95,13 @@ public final class AssetQueries {
           view -> ofChannel(view, message.getChannel(), request.query()));
     }
     Optional<RequestBuild> wanted =
-        BuildRequests.wanted(message, request.query(), builds.timeout());
+        BuildRequests.wanted(message, request.query(), scope.tenant(), builds.timeout());
     Context context = Context.current();
     return registry
-        .read(scope, request.deadline(), view -> find(view, request.usable(), wanted))
+        .read(
+            scope,
+            request.deadline(),
+            view -> withRebuild(view, request, find(view, request.usable(), wanted), wanted))
         .thenCompose(found ->
             found.wanted().isPresent()
                 ? build(request, found.wanted().get(), context)
@@ -150,6 +153,25 @@ public final class AssetQueries {
     return new AssetPage(assets, new AssetCursor(position, last.getId()));
   }
 
+  /** If the image cannot be built again now, the VM still gets the one that exists. */
+  private Found withRebuild(
+      RegistryView view, Request request, Found found, Optional<RequestBuild> wanted) {
+    if (found.page().assets().isEmpty()
+        || wanted.isEmpty()
+        || !AssetRequestChecks.forcesRebuild(request.message())) {
+      return found;
+    }
+    Optional<String> refusal =
+        request.scope().isScoped()
+            ? Optional.of("a caller with a scope cannot start builds")
+            : builds.whyNoRebuild(view, wanted.get());
+    refusal.ifPresent(why -> request.scope().warn("force_rebuild is ignored: " + why));
+    // The former image may have the suggested id.
+    RequestBuild rebuild =
+        wanted.get().toBuilder().setRebuild(true).clearSuggestedAssetId().build();
+    return refusal.isPresent() ? found : new Found(found.page(), Optional.of(rebuild));
+  }
+
   private RequestBuild buildable(RegistryView view, RequestBuild wanted) {
     if (!builds.enabled()) {
       throw ApiErrors.failedPrecondition(
@@ -170,21 +192,10 @@ public final class AssetQueries {
               + ApiErrors.quoted(id)
               + " exists, but was not built from the requested image; choose another id");
     }
-    Optional<Build> running = before.filter(build -> !BuildWaiter.hasEnded(build));
-    if (running.isEmpty() && view.builds().countUnfinished() >= BuildWaiter.MAX_UNFINISHED) {
+    Optional<String> full = BuildWaiter.whyNoRoom(view, wanted);
+    if (full.isPresent()) {
       throw ApiErrors.resourceExhausted(
-          "build_options.enable_auto_build: "
-              + BuildWaiter.MAX_UNFINISHED
-              + " builds are unfinished already, which is the limit, so try again later;"
-              + " nothing was changed");
-    }
-    if (running.isEmpty()
-        && wanted.getSerializedSize() > BuildWaiter.SMALL_REQUEST_BYTES
-        && view.builds().unfinishedLabelBytes() + wanted.getSerializedSize()
-            > BuildWaiter.MAX_UNFINISHED_BYTES) {
-      throw ApiErrors.resourceExhausted(
-          "build_options.enable_auto_build: the labels of the unfinished builds would exceed %d MiB, which is the limit, so try again later, or with smaller labels; nothing was changed"
-              .formatted(BuildWaiter.MAX_UNFINISHED_BYTES >> 20));
+          "build_options.enable_auto_build: " + full.get() + "; nothing was changed");
     }
     // An earlier result keeps its id, even if it was relabelled or has lost its bytes. So the new
     // result gets another.

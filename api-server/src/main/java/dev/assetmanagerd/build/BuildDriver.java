@@ -10,6 +10,7 @@ import dev.assetmanagerd.log.v1.BuildAdvanced;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.settings.BuildSettings;
 import io.grpc.Status;
 import java.time.Duration;
@@ -24,7 +25,8 @@ import org.slf4j.LoggerFactory;
  * <p>A leader can die at any point without losing a build: it records that it will call builderd
  * before it does. A new leader that finds such a record does not know whether builderd got the
  * request. So it first waits for the result, and then repeats the request with the same key. A
- * builderd that honours the key does not start a second build.
+ * builderd that honours the key does not start a second build. Until builderd has answered a key,
+ * the build keeps it, even if it fails and is requested again.
  */
 final class BuildDriver {
   private static final Logger log = LoggerFactory.getLogger(BuildDriver.class);
@@ -104,7 +106,11 @@ final class BuildDriver {
         work.answeredBuildId = null;
         boolean certainlyNotAsked = work.begunAttempt == build.getAttempt();
         // An earlier leader may have called builderd: give the result time to arrive.
-        pause(work, certainlyNotAsked ? Duration.ZERO : settings.startGrace());
+        pause(
+            work,
+            certainlyNotAsked || BuildRows.isUnanswered(build)
+                ? Duration.ZERO
+                : settings.startGrace());
       }
       case STATE_BUILDING -> pause(work, settings.pollInterval());
       default -> {
@@ -193,7 +199,8 @@ final class BuildDriver {
     if (failure.meaning() == Meaning.NOT_TAKEN && firstRequest) {
       retry(build, work, why);
     } else if (failure.meaning() == Meaning.REFUSED) {
-      fail(build, work, why);
+      // A proxy that turns this request away says nothing about an earlier one.
+      fail(build, work, why, /* unanswered= */ !firstRequest && !failure.isAboutTheRequest());
     }
     // Otherwise builderd may have accepted the build. After the pause, either its result is there,
     // or the request is repeated.
@@ -307,18 +314,27 @@ final class BuildDriver {
 
   private void retry(Build build, LeaderBuildState work, String why) {
     if (work.retries >= settings.maxRetries()) {
-      fail(build, work, why);
+      fail(build, work, why, /* unanswered= */ false);
       return;
     }
     thread.then(work, proposals.retry(build, work.retries, why, work.term), advanced -> {});
   }
 
   private void fail(Build build, LeaderBuildState work, String why) {
+    boolean asked = build.getState() == Build.State.STATE_STARTING;
+    fail(build, work, why, /* unanswered= */ asked);
+  }
+
+  private void fail(Build build, LeaderBuildState work, String why, boolean unanswered) {
     log.warn("the build of {} ({}) failed: {}", build.getImage(), build.getKey(), why);
     work.failingSinceNanos = nanoTime.getAsLong();
     thread.then(
         work,
-        proposals.fail(build, BuilderdErrors.clean(why), work.term),
+        proposals.fail(
+            build,
+            BuilderdErrors.clean(why),
+            unanswered && results.has(FormatFeature.REBUILDS),
+            work.term),
         (BuildAdvanced advanced) -> {});
   }
 

@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  *
  * @param waiter where calls wait for builds. Close it before the server waits for its calls to end
  */
-public record BuildFeature(BuildWaiter waiter, BuilderdUploads uploads) {
+public record BuildFeature(BuildWaiter waiter, BuilderdUploads uploads, Builderd builderd) {
   private static final Duration WAITERS_INTERVAL = Duration.ofMillis(100);
   private static final Duration COORDINATOR_INTERVAL = Duration.ofMillis(200);
 
@@ -56,6 +56,7 @@ public record BuildFeature(BuildWaiter waiter, BuilderdUploads uploads) {
         node.closeAtStop(
             new BuildWaiter(
                 settings, node.registry(), waiters, WAITERS_INTERVAL, System::nanoTime)),
-        new BuilderdUploads(node, settings, builderd));
+        new BuilderdUploads(node, settings, builderd),
+        builderd);
   }
 }

@@ -73,19 +73,25 @@ final class BuildProposals {
   }
 
   CompletableFuture<BuildAdvanced> fail(Build build, String why, long term) {
-    return fail(build, why, doubled(settings.failureTtl(), build.getFailures()), term);
+    return fail(build, why, /* unanswered= */ false, term);
+  }
+
+  /**
+   * @param unanswered whether the next request for the build must have the same key
+   */
+  CompletableFuture<BuildAdvanced> fail(Build build, String why, boolean unanswered, long term) {
+    Duration keep = doubled(settings.failureTtl(), build.getFailures());
+    return propose(step(build).setFail(failure(why, keep).setUnanswered(unanswered)), term);
   }
 
   /** Fails a build that queries must not start again soon. */
   CompletableFuture<BuildAdvanced> giveUp(Build build, String why, long term) {
-    return fail(build, why, Comparators.max(settings.failureTtl(), LONGEST_PAUSE), term);
+    Duration keep = Comparators.max(settings.failureTtl(), LONGEST_PAUSE);
+    return propose(step(build).setFail(failure(why, keep)), term);
   }
 
-  private CompletableFuture<BuildAdvanced> fail(Build build, String why, Duration keep, long term) {
-    return propose(
-        step(build)
-            .setFail(AdvanceBuild.Fail.newBuilder().setError(why).setKeepMillis(keep.toMillis())),
-        term);
+  private static AdvanceBuild.Fail.Builder failure(String why, Duration keep) {
+    return AdvanceBuild.Fail.newBuilder().setError(why).setKeepMillis(keep.toMillis());
   }
 
   /**

@@ -5,9 +5,11 @@ import dev.assetmanagerd.base.Job;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
+import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.settings.BuildSettings;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -96,6 +98,37 @@ public final class BuildWaiter implements AutoCloseable {
   /** Whether the leader builds them itself. */
   public boolean isBuiltIn() {
     return settings.builtIn();
+  }
+
+  /** Empty if the build may be added to the unfinished ones, or is one of them. */
+  public static Optional<String> whyNoRoom(RegistryView view, RequestBuild wanted) {
+    if (view.builds().outline(wanted.getKey()).filter(build -> !hasEnded(build)).isPresent()) {
+      return Optional.empty();
+    }
+    if (view.builds().countUnfinished() >= MAX_UNFINISHED) {
+      return Optional.of(
+          MAX_UNFINISHED
+              + " builds are unfinished already, which is the limit, so try again later");
+    }
+    int bytes = wanted.getSerializedSize();
+    return bytes > SMALL_REQUEST_BYTES
+            && view.builds().unfinishedLabelBytes() + bytes > MAX_UNFINISHED_BYTES
+        ? Optional.of(
+            "the labels of the unfinished builds would exceed %d MiB, which is the limit, so try again later, or with smaller labels"
+                .formatted(MAX_UNFINISHED_BYTES >> 20))
+        : Optional.empty();
+  }
+
+  /** Empty if an image that exists may be built again now. */
+  public Optional<String> whyNoRebuild(RegistryView view, RequestBuild wanted) {
+    if (!enabled()) {
+      return Optional.of("automatic builds are switched off on this cluster (BUILDERD_ENABLED)");
+    }
+    return view.has(FormatFeature.REBUILDS)
+        ? whyNoRoom(view, wanted)
+        : Optional.of(
+            "it needs format level %d; when all nodes are upgraded, run `cluster upgrade`"
+                .formatted(FormatFeature.REBUILDS.level()));
   }
 
   /** Time limit for one build, counted from the first request for it. */

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
  * The service that builds images. Calls do not block. Their futures fail only with {@link
  * BuilderdException}. Thread-safe.
  */
-interface Builderd {
+public interface Builderd {
   /**
    * Requests a build.
    *

@@ -37,7 +37,7 @@ final class BuilderdClient implements Builderd {
   private static final MediaType PROTO = MediaType.create("application", "proto");
   private static final MediaType JSON = MediaType.create("application", "json");
 
-  /** All callers share a build and its result, so it does not belong to the tenant of one. */
+  /** For calls that name no tenant. A builderd with tenants refuses calls without one. */
   private static final String TENANT = "assetmanagerd";
 
   private final Supplier<WebClient> http;
@@ -88,6 +88,8 @@ final class BuilderdClient implements Builderd {
             traceHeaders -> {
               Map<String, String> headers = new HashMap<>(traceHeaders);
               headers.put("idempotency-key", requestKey);
+              headers.put("x-tenant-id", tenant(config, BuildLabels.TENANT));
+              headers.put("x-customer-id", tenant(config, BuildLabels.CUSTOMER));
               return create(request, headers);
             })
         .thenApply(response -> {
@@ -113,12 +115,17 @@ final class BuilderdClient implements Builderd {
           withTenant
               .getConfigBuilder()
               .getTenantBuilder()
-              .setTenantId(TENANT)
-              .setCustomerId(TENANT);
+              .setTenantId(tenant(request.getConfig(), BuildLabels.TENANT))
+              .setCustomerId(tenant(request.getConfig(), BuildLabels.CUSTOMER));
           return call(
               "CreateBuild", JSON, withTenant.build(), headers, CreateBuildResponse.newBuilder());
         })
         .thenApply(CreateBuildResponse.Builder::build);
+  }
+
+  private static String tenant(BuildConfig config, String label) {
+    String id = config.getLabelsOrDefault(label, "");
+    return BuildLabels.isTenantId(id) ? id : TENANT;
   }
 
   @Override
@@ -141,7 +148,7 @@ final class BuilderdClient implements Builderd {
             .add("connect-timeout-ms", Long.toString(callTimeout.toMillis()))
             .add("x-tenant-id", TENANT)
             .add(HttpHeaderNames.ACCEPT_ENCODING, "identity");
-    moreHeaders.forEach(headers::add);
+    moreHeaders.forEach(headers::set);
     return http.get()
         .execute(HttpRequest.of(headers.build(), encode(type, request)))
         .aggregate()

@@ -29,6 +29,14 @@ final class BuilderdException extends RuntimeException {
     return code;
   }
 
+  /** Whether builderd has read the request. Other errors may come from a proxy. */
+  boolean isAboutTheRequest() {
+    return switch (code) {
+      case INVALID_ARGUMENT, ALREADY_EXISTS, FAILED_PRECONDITION, OUT_OF_RANGE -> true;
+      default -> false;
+    };
+  }
+
   Meaning meaning() {
     return meaning;
   }

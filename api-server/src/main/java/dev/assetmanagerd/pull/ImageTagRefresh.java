@@ -10,6 +10,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.build.BuildAttempts;
+import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
@@ -120,7 +121,10 @@ public final class ImageTagRefresh implements LeaderJob {
               .limit(500);
       AssetPage page = registry.readLocal(view -> view.list(query));
       for (Asset asset : page.assets()) {
-        Asset first = newest.computeIfAbsent(requestedLabels(asset), labels -> asset);
+        Asset first =
+            newest.computeIfAbsent(
+                Map.copyOf(Maps.filterKeys(asset.getLabelsMap(), key -> !BuildLabels.isAdded(key))),
+                labels -> asset);
         // A query's build counts as a use. Ours must not, or a moving tag would be built for ever.
         boolean used =
             asset.getLastAccessedAt() > asset.getCreatedAt()

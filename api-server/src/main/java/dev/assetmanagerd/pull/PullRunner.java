@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.base.DurableFiles;
+import dev.assetmanagerd.build.BuildLabels;
 import dev.assetmanagerd.build.LocalBuilds;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -170,6 +171,7 @@ public final class PullRunner implements LocalBuilds.Maker, AutoCloseable {
             .putLabels("build_id", buildId)
             .putLabels("created_by", BUILDER)
             .putAllLabels(labels);
+    metadata.putAllLabels(BuildLabels.withRepository(metadata.getLabelsMap()));
     return PullAssetRequest.newBuilder()
         .setSource(ImageReference.parse("docker_image", image).toString())
         .setPlatform(labels.getOrDefault("arch", ""))

@@ -21,6 +21,7 @@ import dev.assetmanagerd.build.v1.AutomaticBuild;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.build.v1.ListBuildsRequest;
 import dev.assetmanagerd.build.v1.ListBuildsResponse;
+import dev.assetmanagerd.call.Tenant;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.Command;
@@ -530,6 +531,7 @@ class AutomaticBuildTest {
     QueryAssetsRequest message =
         wanted().clearLabelSelector().putAllLabelSelector(selector).build();
     AssetQuery query = new AssetQuery(message.getType(), message.getStatus(), selector, null, 1);
-    return BuildRequests.wanted(message, query, Duration.ofMinutes(1)).orElseThrow();
+    return BuildRequests.wanted(message, query, new Tenant("", ""), Duration.ofMinutes(1))
+        .orElseThrow();
   }
 }

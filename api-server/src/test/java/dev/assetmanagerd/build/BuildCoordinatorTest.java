@@ -310,6 +310,25 @@ class BuildCoordinatorTest {
   }
 
   @Test
+  void keyThatBuilderdHasNotAnsweredOutlastsTheFailureOfItsBuild() {
+    builderd.creating(_ ->
+        switch (builderd.asked().size()) {
+          case 1 -> fails(Status.Code.UNKNOWN, Meaning.UNKNOWN);
+          case 2 -> fails(Status.Code.UNIMPLEMENTED, Meaning.REFUSED);
+          default -> ScriptedBuilderd.created("b-1");
+        });
+    lead();
+    want();
+    awaitState(State.STATE_FAILED);
+    registry.pass(Duration.ofSeconds(30));
+
+    want();
+
+    awaitState(State.STATE_BUILDING);
+    assertThat(requestKeys()).hasSize(3).containsOnly(build().getKey() + "/1");
+  }
+
+  @Test
   void newLeadersKeepTheKeyWhileBuilderdTakesNoBuilds() {
     builderd.creating(_ ->
         builderd.asked().size() == 1

@@ -121,6 +121,22 @@ class BuilderdClientTest {
   }
 
   @Test
+  void builderdIsToldTheTenantOfTheBuild() throws Exception {
+    answer =
+        _ ->
+            HttpResponse.of(
+                HttpStatus.BAD_REQUEST, MediaType.JSON, "{\"code\": \"invalid_argument\"}");
+    BuildConfig config =
+        CONFIG.toBuilder().putLabels("tenant_id", "acme").putLabels("customer_id", "alice").build();
+
+    var _ = failureOf(client.create(config, "key/1"));
+
+    assertThat(requests.take().headers().getAll("x-tenant-id")).containsExactly("acme");
+    assertThat(requests.take().contentUtf8())
+        .containsIgnoringWhitespaces("\"tenantId\":\"acme\"", "\"customerId\":\"alice\"");
+  }
+
+  @Test
   void progressIsRequestedByBuildId() throws Exception {
     BuildJob job =
         BuildJob.newBuilder()

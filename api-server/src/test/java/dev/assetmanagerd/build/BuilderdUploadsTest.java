@@ -26,9 +26,14 @@ import dev.assetmanagerd.log.v1.Build.State;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import io.grpc.Deadline;
+import io.grpc.Metadata;
 import io.grpc.Status;
+import io.grpc.stub.MetadataUtils;
 import io.grpc.stub.StreamObserver;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -36,8 +41,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
-/** What a node does with the one upload that builderd makes of an image. */
+/** What a node does with the one upload that builderd makes of an image, and with rebuilds. */
 class BuilderdUploadsTest {
   private static final String IMAGE = "example.com:5000/web:1";
   private static final byte[] BYTES = new byte[5000];
@@ -183,6 +190,99 @@ class BuilderdUploadsTest {
 
     await().until(() -> build().getState() == State.STATE_WANTED);
     assertThat(query().getAssetsList()).isEmpty();
+  }
+
+  @Test
+  void tenantsShareABuildWhoseImageHasTheFirstOfThemAndItsRepository() {
+    for (String tenant : List.of("acme", "globex")) {
+      QueryAssetsRequest.Builder ofMetald = request();
+      ofMetald.getBuildOptionsBuilder().setSuggestedAssetId(tenant).setMetaldAssetId("mine");
+      Metadata headers = new Metadata();
+      headers.put(
+          Metadata.Key.of("x-customer-id", Metadata.ASCII_STRING_MARSHALLER), "of-" + tenant);
+      service
+          .stub()
+          .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
+          .queryAssets(ofMetald.build());
+    }
+    assertThat(unfinished()).hasSize(1);
+
+    assertThat(service.upload(result("b-1"), BYTES).getLabelsMap())
+        .containsEntry("tenant_id", "acme")
+        .containsEntry("customer_id", "of-acme")
+        .containsEntry("image_repository", "example.com:5000/web");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "nginx,nginx",
+    "nginx:1@sha256:ab,nginx",
+    "host:5000/a/b@sha256:ab,host:5000/a/b",
+    "host:5000/a,host:5000/a"
+  })
+  void repositoryIsTheImageWithoutItsTagAndDigest(String image, String repository) {
+    assertThat(BuildLabels.withRepository(Map.of("docker_image", image)))
+        .containsEntry("image_repository", repository);
+  }
+
+  private List<Build> unfinished() {
+    return service.registry.query(view -> view.builds().unfinished(10));
+  }
+
+  private QueryAssetsResponse force() {
+    QueryAssetsRequest.Builder forced = request();
+    forced.getBuildOptionsBuilder().putBuildLabels("force_rebuild", "true");
+    return service.stub().queryAssets(forced.build());
+  }
+
+  @Test
+  void forcedQueriesShareARebuildDuringWhichOthersGetTheFormerImage() {
+    building();
+    Asset former = service.upload(result("b-1"), BYTES);
+    String key = build().getKey();
+
+    force();
+    assertThat(force().getTriggeredBuilds(0).getStatus()).isEqualTo("building");
+
+    assertThat(unfinished()).extracting(Build::getKey).containsExactly(key);
+    assertThat(query().getAssetsList()).containsExactly(former);
+    Asset rebuilt =
+        service.upload(result("b-2").setId(build().getSuggestedAssetId()), new byte[6000]);
+    assertThat(rebuilt.getLabelsMap()).doesNotContainKey("force_rebuild");
+    assertThat(build().getAssetId()).isEqualTo(rebuilt.getId());
+  }
+
+  @Test
+  void failedRebuildLeavesTheFormerImageAndCanBeForcedAgainAtOnce() {
+    Asset former = service.upload(result("b-1"), BYTES);
+    force();
+
+    advance(
+        AdvanceBuild.newBuilder().setFail(AdvanceBuild.Fail.newBuilder().setKeepMillis(60_000)));
+
+    assertThat(query().getAssetsList()).containsExactly(former);
+    assertThat(force().getTriggeredBuilds(0).getStatus()).isEqualTo("building");
+  }
+
+  @Test
+  void imageWithoutMetadataIsBuiltAgainOnceWhenBuilderdAnswers() {
+    builderd.telling(_ -> fails(Status.Code.UNAVAILABLE, Meaning.NOT_TAKEN));
+    Asset former = service.upload(result("b-1"), BYTES);
+    var job =
+        new MetadataRebuilds(service.module.node().registry(), service.module.builds, _ -> false);
+    job.run(1);
+    assertThat(unfinished()).isEmpty();
+
+    builderd.telling(_ -> fails(Status.Code.NOT_FOUND, Meaning.REFUSED));
+    job.run(1);
+
+    assertThat(unfinished()).extracting(Build::getImage).containsExactly(IMAGE);
+    assertThat(query().getAssetsList()).containsExactly(former);
+    builderd.telling(BuilderdUploadsTest::complete);
+    service.registry.pass(Duration.ofSeconds(2));
+    var _ = service.upload(result("b-2").setId(build().getSuggestedAssetId()), new byte[6000]);
+    job.run(1);
+    assertThat(unfinished()).isEmpty();
   }
 
   @Test

@@ -34,7 +34,7 @@ public final class TestBuilds {
   public static BuildFeature feature(
       NodeContext node, BuildWaiter waiter, ScriptedBuilderd builderd) {
     return new BuildFeature(
-        waiter, new BuilderdUploads(node, settings(waiter.enabled()), builderd));
+        waiter, new BuilderdUploads(node, settings(waiter.enabled()), builderd), builderd);
   }
 
   /** Calls can wait for builds here, but nothing runs the builds. The thread ends on close. */

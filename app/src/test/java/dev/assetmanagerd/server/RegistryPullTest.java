@@ -417,6 +417,21 @@ class RegistryPullTest extends PullFixture {
   }
 
   @Test
+  void operatorRebuildsATagThatHasMovedAndAFailedRebuildLeavesTheImage() throws Exception {
+    web.index("moving", "amd64");
+    String image = web.host() + "/moving:latest";
+    assertThat(query(image)).contains("completed");
+    String moved = sha256(web.image("moving", "amd64", new TestLayer().files("new").bytes()));
+
+    assertThat(run(0, "build rebuild -o json " + image))
+        .contains(moved, "\"team\"", "\"image_repository\"", web.host() + "/moving\"");
+
+    web.image("moving", "s390x", new TestLayer().files("foreign").bytes());
+    assertThat(run(5, "build rebuild " + image)).contains("made for linux/s390x");
+    assertThat(query(image)).contains(moved).doesNotContain("failed");
+  }
+
+  @Test
   void imageHasWhatMetaldsInitReads() throws Exception {
     web.image("guest", "amd64", new TestLayer().files("a").bytes());
 

@@ -66,6 +66,10 @@ public final class FormatLevels {
     if (!command.getRequestBuild().getPull().isEmpty() || command.getRegisterAsset().hasBuilt()) {
       kind = Math.max(kind, FormatFeature.PULLS.level());
     }
+    if (command.getRequestBuild().getRebuild()
+        || command.getAdvanceBuild().getFail().getUnanswered()) {
+      kind = Math.max(kind, FormatFeature.REBUILDS.level());
+    }
     if (command.getMarkDeleting().getCollection() != 0) {
       kind = Math.max(kind, FormatFeature.COLLECTIONS.level());
     }

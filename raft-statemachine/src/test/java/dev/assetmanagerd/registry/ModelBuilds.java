@@ -42,6 +42,7 @@ final class ModelBuilds {
     long deadline;
     long notBefore;
     long completedAt;
+    boolean unanswered;
 
     boolean finished() {
       return state == State.COMPLETED || state == State.FAILED;
@@ -80,17 +81,21 @@ final class ModelBuilds {
                 Comparator.comparingLong(Asset.Builder::getCreatedAt)
                     .thenComparing(Asset.Builder::getId))
             .orElse(null);
-    if (found != null) {
+    if (found != null && !c.getRebuild()) {
       return "asset " + found.getId();
     }
     Build before = builds.get(c.getKey());
-    if (before != null && answers(before)) {
+    if (before != null && (c.getRebuild() ? !before.finished() : answers(before))) {
       return "build " + text(before);
     }
     Build wanted = new Build();
     wanted.key = c.getKey();
     wanted.image = c.getImage();
     wanted.suggested = c.getSuggestedAssetId();
+    if (before != null && before.unanswered && !model.assets.byId.containsKey(before.suggested)) {
+      wanted.suggested = before.suggested;
+      wanted.state = State.STARTING;
+    }
     if (builds.values().stream()
         .anyMatch(other -> !other.finished() && other.suggested.equals(wanted.suggested))) {
       wanted.suggested = "an id that no other command uses";
@@ -241,6 +246,7 @@ final class ModelBuilds {
       }
       case COMPLETE -> complete(build, c.getComplete().getAssetId());
       default -> {
+        build.unanswered = build.state == State.STARTING && c.getFail().getUnanswered();
         build.state = State.FAILED;
         build.error = c.getFail().getError();
         build.failures++;

@@ -474,6 +474,7 @@ final class RandomCommands {
             .putSelector("docker_image", image(random.nextInt(20) == 0 ? 1 - number : number))
             .setTypeValue(random.nextInt(20) == 0 ? 1 : random.nextInt(2) * 2)
             .setSuggestedAssetId(random.nextInt(30) == 0 ? "" : assetId())
+            .setRebuild(random.nextInt(5) == 0)
             .setTimeoutMillis(random.nextInt(100_000));
     if (random.nextInt(3) == 0) {
       request.putSelector("k", "v" + random.nextInt(2));
@@ -492,7 +493,12 @@ final class RandomCommands {
       case 6 -> advance.getProgressBuilder().setPercent(random.nextInt(110)).setCurrentStep("s");
       case 7 -> advance.getRetryBuilder().setAfterMillis(random.nextInt(3_000) - 100);
       case 8, 9 -> advance.getCompleteBuilder().setAssetId(assetId());
-      case 10 -> advance.getFailBuilder().setKeepMillis(random.nextInt(9_000) - 100).setError("e");
+      case 10 ->
+          advance
+              .getFailBuilder()
+              .setKeepMillis(random.nextInt(9_000) - 100)
+              .setError("e")
+              .setUnanswered(random.nextBoolean());
       default -> {
         if (random.nextInt(4) > 0) {
           advance.getStartingBuilder();

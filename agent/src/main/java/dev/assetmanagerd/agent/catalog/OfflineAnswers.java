@@ -12,6 +12,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
+import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
@@ -43,6 +44,15 @@ import org.jspecify.annotations.Nullable;
 public final class OfflineAnswers {
   /** How long the cluster may take, unless it is known to be away. */
   public static final Duration WAIT = Duration.ofMillis(1500);
+
+  /**
+   * The last moment for an error that metald can read. Soon afterwards it gets the status 200, so
+   * that it keeps waiting.
+   */
+  private static final Duration LAST_ERROR = UnaryResponses.DEFAULT_TIMEOUT.minusSeconds(1);
+
+  /** No election takes this long. */
+  private static final Duration AWAY = LAST_ERROR.minusSeconds(1);
 
   /** Leaves time for the answer to reach a caller before its deadline. */
   private static final Duration MARGIN = Duration.ofMillis(300);
@@ -163,14 +173,61 @@ public final class OfflineAnswers {
       return call;
     }
     Deadline last = Deadlines.after(within(FailoverCall.timeout()));
+    boolean earlyHeaders = UnaryResponses.earlyHeadersForGo().isPresent();
     Future<?> waiting =
         after(
             within(WAIT),
             () -> {
               if (answer(scope, unlessOutdated, result).isPresent()) {
                 var _ = after(Deadlines.left(last), () -> answer(scope, local, result));
+                if (earlyHeaders && !canAnswer(scope, local)) {
+                  var _ = after(LAST_ERROR.minus(WAIT), () -> endIfAway(scope, local, result));
+                }
               }
             });
+    return following(call, waiting, scope, local, result);
+  }
+
+  /**
+   * For a call that the cluster may take minutes to answer. This host answers only in an outage.
+   */
+  public <S> CompletableFuture<NodeSelector.Reply<S>> unlessAway(
+      CallScope scope,
+      Supplier<CompletableFuture<NodeSelector.Reply<S>>> online,
+      Supplier<S> local) {
+    CompletableFuture<NodeSelector.Reply<S>> result = new CompletableFuture<>();
+    if (!cluster.isConnected() && answer(scope, local, result).isEmpty()) {
+      return result;
+    }
+    CompletableFuture<NodeSelector.Reply<S>> call = online.get();
+    Future<?> waiting = after(LAST_ERROR, () -> endIfAway(scope, local, result));
+    return following(call, waiting, scope, local, result);
+  }
+
+  private boolean canAnswer(CallScope scope, Supplier<?> local) {
+    try {
+      var _ = local.get();
+      return refusal(scope).isEmpty();
+    } catch (Unknown e) {
+      return false;
+    }
+  }
+
+  private <S> void endIfAway(
+      CallScope scope, Supplier<S> local, CompletableFuture<NodeSelector.Reply<S>> result) {
+    cluster
+        .nodes()
+        .outage()
+        .filter(_ -> cluster.nodes().silence().compareTo(AWAY) >= 0)
+        .ifPresent(why -> failed(scope, local, result, ApiErrors.unavailable(why)));
+  }
+
+  private <S> CompletableFuture<NodeSelector.Reply<S>> following(
+      CompletableFuture<NodeSelector.Reply<S>> call,
+      Future<?> waiting,
+      CallScope scope,
+      Supplier<S> local,
+      CompletableFuture<NodeSelector.Reply<S>> result) {
     var _ = call.whenComplete((reply, failure) -> ended(scope, local, result, reply, failure));
     var unusedToo =
         result.whenComplete((reply, failure) -> {
@@ -203,7 +260,17 @@ public final class OfflineAnswers {
       @Nullable Throwable failure) {
     if (failure == null) {
       result.complete(reply);
-    } else if (Status.fromThrowable(failure).getCode() != Status.Code.UNAVAILABLE) {
+    } else {
+      failed(scope, local, result, failure);
+    }
+  }
+
+  private <S> void failed(
+      CallScope scope,
+      Supplier<S> local,
+      CompletableFuture<NodeSelector.Reply<S>> result,
+      Throwable failure) {
+    if (Status.fromThrowable(failure).getCode() != Status.Code.UNAVAILABLE) {
       result.completeExceptionally(failure);
     } else {
       answer(scope, local, result)

@@ -12,6 +12,8 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.build.BuildFeature;
 import dev.assetmanagerd.build.BuildListService;
 import dev.assetmanagerd.build.LocalBuilds;
+import dev.assetmanagerd.build.MetadataRebuilds;
+import dev.assetmanagerd.build.RebuildService;
 import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
@@ -142,7 +144,9 @@ record CoreFeatures(
 
     LeaseFeature.bind(node.rpcs(), registry, LeaseOptions.read(config));
     new BuildListService(registry).bindTo(node.rpcs());
+    new RebuildService(registry, builds.waiter()).bindTo(node.rpcs());
     builds.uploads().bindTo(node.rpcs());
+    MetadataRebuilds.start(node, builds, image -> assets.source().metadata(image).isPresent());
     node.closeAtStop(new SearchService(registry)).bindTo(node.rpcs());
     new AuditTrailService(registry).bindTo(node.rpcs());
     new LabelService(registry, files.signatures()).bindTo(node.rpcs());

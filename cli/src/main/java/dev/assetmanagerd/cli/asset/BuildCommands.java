@@ -14,8 +14,8 @@ import picocli.CommandLine.Option;
 @Command(
     name = "build",
     mixinStandardHelpOptions = true,
-    description = "Shows automatic builds and pulls.",
-    subcommands = BuildCommands.ListCommand.class)
+    description = "Shows automatic builds and pulls, and builds images again.",
+    subcommands = {BuildCommands.ListCommand.class, RebuildCommand.class})
 public final class BuildCommands {
   @Command(
       name = "list",

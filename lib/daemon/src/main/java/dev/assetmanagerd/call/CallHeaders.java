@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  *     meaning as in {@code ttl_seconds} of a request
  * @param anyAge whether a {@code max_age_seconds} of 0 means zero instead of the configured age
  * @param isUse whether looking an asset up counts as its use
+ * @param tenant for whom the caller acts
  * @param prepare headers of PrepareAssets
  */
 public record CallHeaders(
@@ -41,6 +42,7 @@ public record CallHeaders(
     Optional<Duration> leaseTtl,
     boolean anyAge,
     boolean isUse,
+    Tenant tenant,
     PrepareHeaders prepare) {
   /**
    * In requests: the log index that a read must include. In responses: the log index of a write.
@@ -127,6 +129,7 @@ public record CallHeaders(
             Optional.ofNullable(headers.get(LEASE_TTL)).map(CallHeaders::ttl),
             flag("header Assetmanager-Any-Age", headers.get(ANY_AGE), false),
             flag("header Assetmanager-Use", headers.get(USE), true),
+            Tenant.of(headers),
             PrepareHeaders.of(headers));
     if (read.sessionId().isPresent() && read.leaseTtl().isPresent()) {
       throw ApiErrors.invalid(

@@ -199,6 +199,15 @@ public final class CallScope {
     return leaseTtl().isPresent() || sessionId().isPresent();
   }
 
+  public Tenant tenant() {
+    return headers.tenant();
+  }
+
+  /** Whether the caller is limited to an access scope. */
+  public boolean isScoped() {
+    return origin != null && origin.hasScope();
+  }
+
   /** The headers of PrepareAssets. */
   public PrepareHeaders prepare() {
     return headers.prepare();

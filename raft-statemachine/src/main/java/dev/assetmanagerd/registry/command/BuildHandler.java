@@ -73,13 +73,14 @@ record BuildHandler(Transaction tx) {
       return malformed;
     }
     boolean pull = !command.getPull().isEmpty();
-    Optional<Asset> found = pull ? Optional.empty() : findable(command);
+    boolean anew = pull || command.getRebuild();
+    Optional<Asset> found = anew ? Optional.empty() : findable(command);
     if (found.isPresent()) {
       return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
     }
     Optional<Build> before = tx.builds().find(command.getKey());
     if (before.isPresent()
-        && (pull
+        && (anew
             ? before.get().getStateValue() < State.STATE_COMPLETED_VALUE
             : isAnswer(before.get()))) {
       return requested(BuildRequested.newBuilder().setBuild(before.get()));
@@ -204,16 +205,25 @@ record BuildHandler(Transaction tx) {
 
   /**
    * Creates a build in the WANTED state. It inherits the previous build's attempt number, by which
-   * builderd identifies attempts, and its count of consecutive failures.
+   * builderd identifies attempts, and its count of consecutive failures. If builderd may be working
+   * on the previous build's request, it is in the STARTING state instead, and repeats that request.
    */
   private Build wanted(RequestBuild command, Optional<Build> before) {
+    Optional<Build> unanswered =
+        before
+            .filter(
+                build -> build.getState() == State.STATE_FAILED && BuildRows.isUnanswered(build))
+            .filter(build -> tx.asset(build.getSuggestedAssetId()).isEmpty());
+    String suggested =
+        unanswered.map(Build::getSuggestedAssetId).orElse(command.getSuggestedAssetId());
     return Build.newBuilder()
         .setKey(command.getKey())
         .setImage(command.getImage())
         .putAllBuildLabels(command.getBuildLabelsMap())
         .putAllSelector(command.getSelectorMap())
-        .setSuggestedAssetId(resultId(command))
-        .setState(State.STATE_WANTED)
+        .setSuggestedAssetId(resultId(command, suggested))
+        .setState(unanswered.isPresent() ? State.STATE_STARTING : State.STATE_WANTED)
+        .setCurrentStep(unanswered.isPresent() ? BuildRows.UNANSWERED : "")
         .setAttempt(before.map(Build::getAttempt).orElse(0))
         .setFailures(before.map(Build::getFailures).orElse(0))
         .setRequestedAt(tx.wallSeconds())
@@ -227,12 +237,12 @@ record BuildHandler(Transaction tx) {
    * Chooses the id of the build's asset. Replaces a suggested id that another build uses, because
    * the first result would otherwise complete both builds.
    */
-  private String resultId(RequestBuild command) {
+  private String resultId(RequestBuild command, String suggested) {
     return tx.has(FormatFeature.DISTINCT_BUILD_RESULTS)
             && command.getPull().isEmpty()
-            && tx.builds().isSuggested(command.getSuggestedAssetId())
+            && tx.builds().isSuggested(suggested)
         ? "build-" + command.getKey().substring(0, 24) + "-" + tx.clockMillis()
-        : command.getSuggestedAssetId();
+        : suggested;
   }
 
   private static Outcome requested(BuildRequested.Builder requested) {

@@ -13,6 +13,7 @@ import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.table.AssetStatusChecks;
+import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.EnumSet;
 import java.util.List;
@@ -132,6 +133,7 @@ record BuildStepHandler(Transaction tx) {
           build
               .setState(State.STATE_BUILDING)
               .setBuildId(command.getStarted().getBuildId())
+              .clearCurrentStep()
               .clearError()
               .build();
       case PROGRESS ->
@@ -151,6 +153,9 @@ record BuildStepHandler(Transaction tx) {
    * identifies the abandoned attempt's result if that still arrives.
    */
   private Build retried(Build.Builder build, AdvanceBuild.Retry retry) {
+    if (build.getState() == State.STATE_STARTING) {
+      build.clearCurrentStep();
+    }
     return build
         .setState(State.STATE_WANTED)
         .setError(retry.getError())
@@ -159,6 +164,9 @@ record BuildStepHandler(Transaction tx) {
   }
 
   private Build failed(Build.Builder build, AdvanceBuild.Fail fail) {
+    if (build.getState() == State.STATE_STARTING) {
+      build.setCurrentStep(fail.getUnanswered() ? BuildRows.UNANSWERED : "");
+    }
     return build
         .setState(State.STATE_FAILED)
         .setError(fail.getError())

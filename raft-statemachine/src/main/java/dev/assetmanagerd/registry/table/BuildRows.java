@@ -19,6 +19,9 @@ public final class BuildRows {
   /** The label with the image that a root file system was made from. */
   public static final String IMAGE_LABEL = "docker_image";
 
+  /** The step of a build whose request builderd may have got, but has not answered. */
+  public static final String UNANSWERED = "no answer from builderd";
+
   /** The label with builderd's id of the build. */
   static final String BUILD_ID_LABEL = "build_id";
 
@@ -94,6 +97,11 @@ public final class BuildRows {
    */
   public Optional<Build> find(String key) {
     return sql.first(BY_KEY, BuildRows::fromRow, key).map(this::withLabels);
+  }
+
+  /** Whether the build has failed without an answer to its request, or now repeats that request. */
+  public static boolean isUnanswered(Build build) {
+    return build.getBuildId().isEmpty() && build.getCurrentStep().equals(UNANSWERED);
   }
 
   /** Whether the build is a pull. Only pulls have an empty selector. */

@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * returns the parsed request, or throws {@code INVALID_ARGUMENT}.
  */
 public final class AssetRequestChecks {
+  /** An order among the build labels of a query. It is no label of the result. */
+  public static final String FORCE_REBUILD = "force_rebuild";
+
   private AssetRequestChecks() {}
 
   /**
@@ -121,6 +124,14 @@ public final class AssetRequestChecks {
     return build.getMetaldAssetId().isEmpty()
         ? build.getSuggestedAssetId()
         : build.getMetaldAssetId();
+  }
+
+  /** Whether the query wants its image built even if it exists. metald asks for kernels so, too. */
+  public static boolean forcesRebuild(QueryAssetsRequest request) {
+    BuildOptions build = request.getBuildOptions();
+    return build.getEnableAutoBuild()
+        && build.getBuildLabelsOrDefault(FORCE_REBUILD, "").equals("true")
+        && request.containsLabelSelector("docker_image");
   }
 
   public static AssetQuery query(QueryAssetsRequest request) {

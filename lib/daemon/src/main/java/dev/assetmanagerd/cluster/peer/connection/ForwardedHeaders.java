@@ -1,11 +1,13 @@
 package dev.assetmanagerd.cluster.peer.connection;
 
 import io.grpc.Metadata;
+import java.util.Set;
 
 /** Chooses the headers that go with a call from one process to the next. */
 public final class ForwardedHeaders {
   private static final String OUR_PREFIX = "assetmanager-";
-  private static final String IDEMPOTENCY_KEY = "idempotency-key";
+  private static final Set<String> OTHERS =
+      Set.of("idempotency-key", "x-tenant-id", "x-customer-id");
   public static final Metadata.Key<byte[]> DETAILS =
       Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
@@ -15,7 +17,7 @@ public final class ForwardedHeaders {
   public static Metadata ours(Metadata all) {
     Metadata kept = new Metadata();
     for (String name : all.keys()) {
-      if (name.startsWith(OUR_PREFIX) || name.equals(IDEMPOTENCY_KEY)) {
+      if (name.startsWith(OUR_PREFIX) || OTHERS.contains(name)) {
         copy(all, kept, name);
       }
     }
