@@ -1,7 +1,7 @@
 ---
 namespace: assetmanagerd
 name: cluster
-version: 2.2.3
+version: 2.3.0
 readme: README.md
 authors:
   - The assetmanagerd authors

@@ -29,6 +29,8 @@ assetmanagerd_tls_mode: spiffe
 assetmanagerd_tls_source: "{{ inventory_dir }}/tls"
 assetmanagerd_tls_peer_names: []
 assetmanagerd_access_policy: []
+assetmanagerd_builderd_group: assetmanagerd_builderd
+assetmanagerd_builderd_agent_names: []
 assetmanagerd_tokens: {}
 assetmanagerd_spiffe_socket: /var/lib/spire/agent/agent.sock
 assetmanagerd_allow_snapshots: false

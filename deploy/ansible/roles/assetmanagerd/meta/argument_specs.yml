@@ -129,6 +129,19 @@ argument_specs:
         type: list
         elements: str
         default: []
+      assetmanagerd_builderd_group:
+        description:
+          - The inventory group with builderd's host. builderd and the agent on that host get the role C(producer).
+          - The nodes call the group's first host at port 8082, unless C(assetmanagerd_config) has C(BUILDERD_ENDPOINT).
+        type: str
+        default: assetmanagerd_builderd
+      assetmanagerd_builderd_agent_names:
+        description:
+          - With C(spiffe) or C(file), the names in the certificate of the agent on builderd's host.
+          - Not set, every name that has the role C(host) also gets C(producer) at the nodes.
+        type: list
+        elements: str
+        default: []
       assetmanagerd_tokens:
         description:
           - Access tokens by name. Each has C(roles), and may have C(labels), C(channels), C(types) and the date C(expires).

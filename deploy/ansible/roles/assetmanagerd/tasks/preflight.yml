@@ -1,4 +1,14 @@
 ---
+- name: See that builderd has an agent to upload through
+  ansible.builtin.assert:
+    that: assetmanagerd__tls != 'file' or assetmanagerd__builders | difference(agents) | length == 0
+    fail_msg: >-
+      builderd presents no certificate from a file, so it can upload only through an agent on its own host.
+      Add the hosts of the group {{ assetmanagerd_builderd_group }} to the group assetmanagerd_agent.
+    quiet: true
+  vars:
+    agents: "{{ groups[assetmanagerd_agent_group | default('assetmanagerd_agent')] | default([]) }}"
+
 - name: See that the cluster and the node have names
   ansible.builtin.assert:
     that: lookup('vars', item) | default('', true) | string | trim | length > 0

@@ -77,8 +77,33 @@ assetmanagerd__managed_policy: >-
      + (['*.schedulers.assetmanagerd.internal=reader+scheduler'] if assetmanagerd__confines else []) }}
 assetmanagerd__snapshotter: '\g<0>{{ "+snapshotter" if assetmanagerd_allow_snapshots | bool else "" }}'
 assetmanagerd__policy: >-
-  {{ ((assetmanagerd__managed_policy if assetmanagerd__managed else []) + assetmanagerd_access_policy)
+  {{ ((assetmanagerd__managed_policy if assetmanagerd__managed else []) + assetmanagerd__own_policy + assetmanagerd__producers)
      | join(',') | regex_replace('[=+] *host(?= *([+,]|$))', assetmanagerd__snapshotter) }}
+
+# Without TLS, everybody may upload.
+assetmanagerd__builders: "{{ groups[assetmanagerd_builderd_group] | default([]) if assetmanagerd__tls != 'disabled' else [] }}"
+# Any policy replaces the program's own, so entries can be added to that one only by repeating it.
+assetmanagerd__program_policy: >-
+  {{ ['/service/metald=consumer', '/service/builderd=producer', '/operator/*=operator', '/service/assetmanagerd-cli=operator',
+      '/service/*-cli=reader', '/client/*=reader', 'anonymous=consumer', '/service/assetmanagerd-agent=host'] }}
+assetmanagerd__own_policy: >-
+  {{ assetmanagerd_access_policy or (assetmanagerd__program_policy if assetmanagerd__builders and not assetmanagerd__managed else []) }}
+assetmanagerd__builderd_ids: >-
+  {{ assetmanagerd_config.BUILDERD_SPIFFE_IDS | default('/service/builderd') | split(',') | map('trim') | list if assetmanagerd__tls == 'spiffe' else [] }}
+# builderd uploads through its agent, and the nodes want the role producer of both. Only the names in our own certificates are known here.
+assetmanagerd__producers: >-
+  {%- set names = [] -%}
+  {%- for host in assetmanagerd__builders -%}
+  {%- set its = hostvars[host] -%}
+  {%- set id = its.assetmanagerd_agent_host_id | default(host ~ ('-agent' if host in groups[assetmanagerd_group] else '')) -%}
+  {%- set _ = names.extend(
+        [(id | string | lower | regex_replace('[^a-z0-9]', '-'))[:63] | trim('-') ~ '.agents.assetmanagerd.internal'] if assetmanagerd__managed
+        else assetmanagerd__builderd_ids + (assetmanagerd_builderd_agent_names or assetmanagerd__agent_names)) -%}
+  {%- endfor -%}
+  {{ names | unique | product(['=producer']) | map('join') | list }}
+assetmanagerd__agent_names: >-
+  {{ assetmanagerd__own_policy | join(',') | split(',') | select('search', '[=+] *host *([+]|$)') | map('regex_replace', '=[^=]*$', '') | map('trim') | list }}
+
 
 # For tasks/issue.yml. The address is from hostvars, because ansible_host changes in a delegated task.
 assetmanagerd__authority_dir: "{{ assetmanagerd_authority_dir | expanduser | realpath }}"

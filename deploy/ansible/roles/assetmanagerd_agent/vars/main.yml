@@ -47,10 +47,16 @@ assetmanagerd_agent__basics:
   ACCESS_POLICY: >-
     {{ (assetmanagerd_agent__policy ~ ',*.orchestrators.assetmanagerd.internal=consumer+snapshotter') if assetmanagerd_agent_orchestrator_group
        else assetmanagerd_agent__policy | regex_replace('(^|,)(?! *anonymous *=)[^,]*[=+] *consumer(?= *([+,]|$))', assetmanagerd__snapshotter) }}
-  ALLOW_ANONYMOUS: "{{ assetmanagerd__managed }}"
+  ALLOW_ANONYMOUS: "{{ assetmanagerd__managed or (assetmanagerd__tls == 'file' and inventory_hostname in assetmanagerd__builders) }}"
 
 assetmanagerd_agent__policy: >-
-  {{ ((assetmanagerd__managed_policy + assetmanagerd_agent__consumers if assetmanagerd__managed else []) + assetmanagerd_agent_access_policy) | join(',') }}
+  {{ ((assetmanagerd__managed_policy + assetmanagerd_agent__consumers if assetmanagerd__managed else [])
+      + (assetmanagerd_agent_access_policy or (assetmanagerd__program_policy if assetmanagerd_agent__producers and not assetmanagerd__managed else []))
+      + assetmanagerd_agent__producers) | join(',') }}
+
+# Like metald, builderd presents a certificate only with SPIFFE.
+assetmanagerd_agent__producers: >-
+  {{ (assetmanagerd__builderd_ids or ['anonymous']) | product(['=producer']) | map('join') | list if inventory_hostname in assetmanagerd__builders else [] }}
 
 # metald presents no certificate from a file. Only its own host reaches the agent's API.
 assetmanagerd_agent__consumers: ["anonymous=consumer", "*.clients.assetmanagerd.internal=consumer"]
