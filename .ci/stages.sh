@@ -122,7 +122,6 @@ is_chosen() { [[ " $chosen " == *" $1 "* ]]; }
 use_tools_of_slow_tests() {
   use_s3 minio
   use_guests
-  ! is_chosen slow || use_old_java
   ! is_chosen clients || use_postgres
 }
 

@@ -86,12 +86,6 @@ use_jacoco() {
   export ASSETMANAGERD_TEST_JACOCO="$tools/jacoco/org.jacoco.agent-runtime.jar=destfile=$work/jacoco.exec"
 }
 
-# The hosts of earlier releases have Java 17, which Debian 13 does not package.
-use_old_java() {
-  once java-17 micromamba create -q -y -p "$tools/java-17/conda" -c conda-forge openjdk=17
-  export ASSETMANAGERD_TEST_OLD_JAVA=$tools/java-17/conda/lib/jvm/bin/java
-}
-
 build_packaged_release() { # COMMIT DIRECTORY
   # The version of a package comes from git.
   git clone -q . "$2"

@@ -69,11 +69,8 @@ end_metald() {
   tail -n 1 "$WORK/metald5.log"
 }
 
-java_of() { on "$1" readlink "/proc/$(property "$1" "$2" MainPID)/exe"; } # HOST UNIT
-
 runs_next_package() { # HOST UNIT
   on "$1" "ls -l /proc/$(property "$1" "$2" MainPID)/fd" | grep -e -next.jar >/dev/null || fail "$2 on host $1 runs the former program"
-  [[ $(java_of "$1" "$2") == */temurin-25-jre/* ]] || fail "$2 on host $1 runs on the former Java"
   ! on "$1" journalctl --unit "$2" | grep -E 'NoClassDefFound|ClassNotFound|ZipException|NoSuchFile.*jar' || fail "$2 on host $1 missed its jars"
 }
 

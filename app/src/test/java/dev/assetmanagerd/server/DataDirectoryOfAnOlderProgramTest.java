@@ -90,7 +90,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
   void oldRegistryHasTheSameHashAsInTheOldProgram(int level) throws IOException {
     unpack(level);
     try (RegistryDatabase registry =
@@ -103,7 +103,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
   void oldLogIsReplayedToTheSameHash(int level) throws IOException {
     unpack(level);
     ReleasedData.assertReplaysTo(
@@ -119,7 +119,10 @@ class DataDirectoryOfAnOlderProgramTest {
         "level-10-rebuilt",
         "level-11-rolled-back",
         "level-11-restored",
-        "level-11-rebuilt"
+        "level-11-rebuilt",
+        "level-12-rolled-back",
+        "level-12-restored",
+        "level-12-rebuilt"
       })
   void logWithARecoveryIsReplayedThroughTheSameHashes(String fixture) throws IOException {
     ReleasedData.unzip(fixture + ".zip", directory);
@@ -132,14 +135,14 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11})
-  void threeNodesAtDifferentPositionsReachLevelElevenWithEqualHashes(int level) throws Exception {
+  @ValueSource(ints = {2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
+  void threeNodesAtDifferentPositionsReachAServedLevelWithEqualHashes(int level) throws Exception {
     List<TestNode> nodes = unpackThreeNodes(level);
 
     TestNode.launch(nodes);
     nodes.forEach(TestNode::awaitReady);
 
-    assertReplicasAreEqualAt(11);
+    assertReplicasAreEqualAt(served(level));
     assertHoldsAllThatItHeld();
     switch (level) {
       case 2, 3 -> acquire("twin", "new");
@@ -149,7 +152,7 @@ class DataDirectoryOfAnOlderProgramTest {
       case 7 -> assertPublishedVmsWork();
       default -> assertVmsAndPendingSavesResume(level);
     }
-    assertReplicasAreEqualAt(11);
+    assertReplicasAreEqualAt(served(level));
     ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
     assertReplicasAreEqualAt(FormatLevels.HIGHEST);
   }
@@ -171,6 +174,11 @@ class DataDirectoryOfAnOlderProgramTest {
 
     nodes.get(2).launch().awaitReady();
     assertReplicasAreEqualAt(11);
+  }
+
+  /** The level at which data of this level is served until an operator raises it. */
+  private static int served(int level) {
+    return Math.max(level, FormatLevels.LOWEST_SERVED);
   }
 
   private void assertReplicasAreEqualAt(int level) {
@@ -279,7 +287,7 @@ class DataDirectoryOfAnOlderProgramTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {8, 9, 10, 11})
+  @ValueSource(ints = {8, 9, 10, 11, 12})
   void backupAndRecoveryRecordsAreReadable(int level) throws Exception {
     unpack(level);
     unpackHost(level);
@@ -313,8 +321,8 @@ class DataDirectoryOfAnOlderProgramTest {
 
   /** The releases before level 8 left no backups, so this program packs their registries. */
   @ParameterizedTest
-  @ValueSource(ints = {3, 4, 5, 6, 7, 8, 9, 10, 11})
-  void backupIsRestoredAtLevelEleven(int level) throws Exception {
+  @ValueSource(ints = {3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
+  void backupIsRestoredAtAServedLevel(int level) throws Exception {
     unpack(level);
     Path backup = directory.resolve("backup.tar.gz");
     if (level < 8) {
@@ -332,7 +340,7 @@ class DataDirectoryOfAnOlderProgramTest {
     node.restore(backup);
     node.launch().awaitReady();
 
-    assertThat(levels()).startsWith(11);
+    assertThat(levels()).startsWith(served(level));
     assertThat(command("vm recover --force --release")).doesNotContain("error");
     assertThat(command("asset prepare kernel --target " + directory.resolve("jails/vm")))
         .contains("vmlinux");
@@ -356,7 +364,10 @@ class DataDirectoryOfAnOlderProgramTest {
         "level-10-rebuilt",
         "level-11-rolled-back",
         "level-11-restored",
-        "level-11-rebuilt"
+        "level-11-rebuilt",
+        "level-12-rolled-back",
+        "level-12-restored",
+        "level-12-rebuilt"
       })
   void vmsThatErasuresHaveSparedSurviveTheUpgradeAndASweep(String fixture) throws Exception {
     unpackNode(fixture);
@@ -364,7 +375,7 @@ class DataDirectoryOfAnOlderProgramTest {
         Map.of("kept", "kept 4", "again", "again 3", "parent", "parent 2", "orphan", "orphan 1");
     node.launch().awaitReady();
     TestAgent agent = agentOfFixture();
-    assertThat(levels()).startsWith(11);
+    assertThat(levels()).startsWith(served(Integer.parseInt(fixture.split("-", -1)[1])));
 
     ok(node.call(CLUSTER + "UpgradeCluster", "{}"));
     ok(node.call(GARBAGE + "SweepOrphans", "{\"minAgeSeconds\": 1}"));

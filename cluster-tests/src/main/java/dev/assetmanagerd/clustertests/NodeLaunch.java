@@ -78,7 +78,7 @@ final class NodeLaunch {
   private List<String> program(Node node, List<String> jvm, List<String> arguments) {
     List<String> command = new ArrayList<>(node.host().enter());
     Path tree = otherTrees.get(node);
-    command.addAll(tree == null ? List.of(ProductProgram.java()) : ProductProgram.oldJava());
+    command.add(ProductProgram.java());
     command.addAll(ProductProgram.jvmArguments());
     command.addAll(jvm);
     if (options.planted().isEmpty() && tree == null) {

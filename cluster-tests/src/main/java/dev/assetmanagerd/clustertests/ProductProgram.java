@@ -26,16 +26,6 @@ public final class ProductProgram {
     return Path.of(System.getProperty("java.home"), "bin", "java").toString();
   }
 
-  /**
-   * Returns the command that starts the JVM of an earlier release: that of {@code
-   * ASSETMANAGERD_TEST_OLD_JAVA}, or else this one.
-   */
-  static List<String> oldJava() {
-    return List.of(
-        System.getenv().getOrDefault("ASSETMANAGERD_TEST_OLD_JAVA", java()),
-        "-XX:+IgnoreUnrecognizedVMOptions"); // it gets the options of today's Java
-  }
-
   /** Returns this JVM's class path, which contains the program. */
   public static String classPath() {
     return System.getProperty("java.class.path");

@@ -6,6 +6,9 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.hash.Hashing;
+import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
+import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.clustertests.client.LeaseAudit;
 import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
@@ -17,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -25,10 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A cluster of the last release is upgraded node by node while clients call. In CI, that release
- * runs on Java 17.
- */
+/** A cluster of the last release is upgraded node by node while clients call. */
 @Tag("slow")
 @Timeout(1200)
 final class RollingUpgradeTest {
@@ -36,7 +37,7 @@ final class RollingUpgradeTest {
   private static final int LOOPS = 4;
   private static final int CONFLICT = 5;
 
-  /** Texts that Java 17, with Unicode 13, and later JDKs may treat differently. */
+  /** Texts that two versions of Java or of SQLite may treat differently. */
   private static final List<String> UNUSUAL =
       List.of(
           "\u2C2F\u2C5F\uA7C0\uA7DC\u019B", // their cases were paired in Unicode 14 and 16
@@ -89,6 +90,8 @@ final class RollingUpgradeTest {
             .formatted(assets.get(LOOPS), Hashing.sha256().hashBytes(new byte[64]));
     Cli.ok(nodes, sign);
     String createSet = "set create disk=" + assets.get(LOOPS);
+    uploadWhatMetaldChoosesFrom(nodes, directory);
+    List<String> chosenBefore = chosenByMetald(leader);
     List<LeaseLedger> ledgers;
     try (LeaseLoops loops = LeaseLoops.persistent(nodes, assets.subList(0, LOOPS))) {
       loops.startSlowly();
@@ -117,6 +120,7 @@ final class RollingUpgradeTest {
       loops.awaitMore(LOOPS * 10L);
       ledgers = loops.stop();
     }
+    assertThat(chosenByMetald(leader)).isEqualTo(chosenBefore);
     metald.stopAndAssertThatNoCallHasFailed();
     assertThat(LeaseAudit.check(cluster.leader(), ledgers)).as("broken promises").isEmpty();
     Cli.ok(nodes, move);
@@ -127,11 +131,33 @@ final class RollingUpgradeTest {
     Cli.ok(nodes, "asset delete " + assets.get(LOOPS + 2));
     Cli.ok(nodes, "asset undelete " + assets.get(LOOPS + 2));
     vms.pauseOnBothReleases();
-    vms.goOnUnderBothApis();
+    vms.upgradeAnAgent();
     vms.saveAcrossADowngrade();
     vms.assertBothReleasesShareLayers();
     cluster.assertAllRun();
     cluster.assertReplicasEqual();
+  }
+
+  private static void uploadWhatMetaldChoosesFrom(List<Node> nodes, Path directory)
+      throws IOException {
+    for (String version : List.of("1", "2")) {
+      Path kernel = Files.writeString(directory.resolve("kernel"), "kernel " + version);
+      Path image = Files.writeString(directory.resolve("web"), "web " + version);
+      Cli.ok(nodes, "asset upload --type kernel " + kernel);
+      Cli.ok(nodes, "asset upload --type rootfs --label docker_image=web:latest " + image);
+    }
+  }
+
+  /** The first match of its queries: for a kernel, for a named image, and for any image. */
+  private static List<String> chosenByMetald(Node node) {
+    var assets = AssetManagerServiceGrpc.newBlockingStub(node.channel());
+    var images = QueryAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_ROOTFS);
+    return Stream.of(
+            QueryAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_KERNEL),
+            images.clone().putLabelSelector("docker_image", "web:latest"),
+            images)
+        .map(query -> assets.queryAssets(query.setPageSize(1000).build()).getAssets(0).getId())
+        .toList();
   }
 
   private static void assertReplicasAgreeOnUnusualText(Node leader, Path file) {

@@ -37,7 +37,7 @@ public final class FormatLevels {
 
   /** The highest format level that this program supports. It is open until the next release. */
   public static final int HIGHEST =
-      Arrays.stream(FormatFeature.values()).mapToInt(FormatFeature::level).reduce(12, Math::max);
+      Arrays.stream(FormatFeature.values()).mapToInt(FormatFeature::level).reduce(BASE, Math::max);
 
   private FormatLevels() {}
 

@@ -26,7 +26,7 @@ import javax.net.SocketFactory;
 import org.awaitility.Awaitility;
 
 /**
- * Measures what an agent costs its host, and what a VM waits for there. This tree and 0.4.0 each
+ * Measures what an agent costs its host, and what a VM waits for there. This tree and 0.5.0 each
  * have a cluster, and take turns with etcd.
  */
 final class AgentBench {
@@ -141,7 +141,7 @@ final class AgentBench {
               ClosedLoop.run(load.load(), WRITERS, options.warmUp().dividedBy(3), options.settle());
         }
       }
-      report.tableHeader(List.of("in flight", "0.4.0, calls/s", "this tree", "× 0.4.0", "failed"));
+      report.tableHeader(List.of("in flight", "0.5.0, calls/s", "this tree", "× 0.5.0", "failed"));
       for (int inFlight : List.of(WRITERS, 1)) {
         for (int round = 0; round < 4 * options.rounds(); round++) {
           for (ComparedLoad load : round % 2 == 0 ? List.of(before, now) : List.of(now, before)) {
@@ -171,12 +171,12 @@ final class AgentBench {
     for (int i = 0; i < (quick ? 30 : 300); i++) {
       var _ = List.of(before.vm(), now.vm());
     }
-    report.tableHeader(List.of("p50, p99 ms", "query", "prepare", "whole path", "× 0.4.0"));
+    report.tableHeader(List.of("p50, p99 ms", "query", "prepare", "whole path", "× 0.5.0"));
     for (int round = 1; round <= (quick ? 1 : 5); round++) {
       List<Wait> earlier = new ArrayList<>();
       List<Wait> waits = new ArrayList<>();
       StartBench.alternate(quick ? 5 : 20, now::vmWithLeases, waits, before::vmWithLeases, earlier);
-      report.row(row("round " + round + ", 0.4.0", earlier, earlier));
+      report.row(row("round " + round + ", 0.5.0", earlier, earlier));
       report.row(row("round " + round + ", this tree", waits, earlier));
     }
   }
@@ -198,7 +198,7 @@ final class AgentBench {
                 + client.map(SelfSignedTls::commandOptions).orElse(""),
             home);
     return new Tree(
-        which.equals("old") ? "0.4.0" : "this tree",
+        which.equals("old") ? "0.5.0" : "this tree",
         cluster,
         new Agents(cluster, home.resolve("agents"), 2, launcher),
         client);
@@ -210,10 +210,10 @@ final class AgentBench {
         Running recent = ours.start(1, "READ_MAX_AGE", "5s")) {
       Map<String, Callable<Wait>> ways = new LinkedHashMap<>();
       ways.put(ETCD, etcd);
-      ways.put("three calls, 0.4.0", before.metald()::vm);
+      ways.put("three calls, 0.5.0", before.metald()::vm);
       ways.put("three calls", usual.metald()::vm);
       ways.put("three calls, READ_MAX_AGE", recent.metald()::vm);
-      ways.put("a set, 0.4.0", () -> before.metald().vmOfSet("set"));
+      ways.put("a set, 0.5.0", () -> before.metald().vmOfSet("set"));
       ways.put("a set", () -> usual.metald().vmOfSet("set"));
       ways.put("a set, READ_MAX_AGE", () -> recent.metald().vmOfSet("set"));
       // While all processes start at once, the first fetch can outlast a call.
@@ -238,7 +238,7 @@ final class AgentBench {
           List.of("p50, p99 ms", "query", "prepare", "whole path", "× etcd"),
           ways.keySet().stream().map(name -> row(name, waits.get(name), waits.get(ETCD))).toList());
       report.line(
-          "The warm agent has %.0f MiB, %.2f times that of 0.4.0.",
+          "The warm agent has %.0f MiB, %.2f times that of 0.5.0.",
           usual.mib(), usual.mib() / before.mib());
     }
   }

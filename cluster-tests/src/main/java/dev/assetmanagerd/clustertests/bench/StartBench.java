@@ -35,7 +35,7 @@ final class StartBench {
   private static final int VMS_PER_TURN = 15;
   private static final int READY_COPIES = 5;
   private static final String OURS = "this tree";
-  private static final String OLD = "0.4.0";
+  private static final String OLD = "0.5.0";
   private static final String KEY = "{\"key\":\"dm0=\"";
   private static final String PUT =
       KEY
