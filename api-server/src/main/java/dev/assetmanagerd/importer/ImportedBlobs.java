@@ -34,8 +34,8 @@ import java.util.concurrent.Executor;
 
 /**
  * Compares imported assets with the store: whether the blob exists, its size, and its digest if the
- * store has computed one. Reads the bytes only if an asset has no checksum, or if the old daemon
- * recorded it as an error.
+ * store has computed one. Reads the bytes only if an asset has no checksum, or if its status is
+ * ERROR, which is how the command line asks for it.
  *
  * <p>If the store does not answer, the whole call fails, because then nothing is known to be
  * missing.
@@ -80,11 +80,10 @@ final class ImportedBlobs {
     for (Map.Entry<Integer, CompletableFuture<Lookup>> entry : lookups.entrySet()) {
       Lookup lookup = RegistryAccess.await(entry.getValue(), deadline);
       ImportAssets.Item.Builder item = command.getItemsBuilder(entry.getKey());
-      boolean dryRun = request.getDryRun();
       if (lookup.refused().isPresent()) {
         item.setRefused(lookup.refused().get());
       } else if (lookup.stat().isPresent()) {
-        compare(item, lookup.stat().get(), dryRun, deadline);
+        compare(item, lookup.stat().get(), deadline);
       } else {
         missing(item, request.getAllowMissingBlobs());
       }
@@ -124,8 +123,7 @@ final class ImportedBlobs {
     return reader;
   }
 
-  private void compare(
-      ImportAssets.Item.Builder item, BlobStat stat, boolean dryRun, Deadline deadline)
+  private void compare(ImportAssets.Item.Builder item, BlobStat stat, Deadline deadline)
       throws IOException {
     Asset asset = item.getAsset();
     String wrong = wrongSize(asset, stat);
@@ -134,7 +132,7 @@ final class ImportedBlobs {
       return;
     }
     Optional<Sha256> digest = stat.digest();
-    if (mustBeRead(asset) && digest.isEmpty() && !dryRun) {
+    if (mustBeRead(asset) && digest.isEmpty()) {
       try {
         digest = Optional.of(content.digest(asset.getBackend(), reader(asset), stat, deadline));
       } catch (NoSuchFileException e) {

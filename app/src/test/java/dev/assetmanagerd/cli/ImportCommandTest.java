@@ -23,8 +23,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Imports databases of a single-node daemon, both good and hostile, into a real registry and store.
@@ -168,11 +166,12 @@ class ImportCommandTest {
   }
 
   @Test
-  void verifySkipsAFileThatChangedButKeptItsSize() throws Exception {
+  void fileThatChangedButKeptItsSizeIsSkipped() throws Exception {
     wholeDatabase();
     blob("c", "jello");
 
-    CliRun ran = importing("--verify");
+    assertThat(importing("--dry-run").out()).contains("the stored bytes have");
+    CliRun ran = importing();
 
     assertThat(ran.exitCode()).isEqualTo(ExitCodes.CONFLICT);
     assertThat(ran.out()).contains("the stored bytes have");
@@ -187,13 +186,49 @@ class ImportCommandTest {
     assertThat(asset("c").get("status").getAsString()).isEqualTo("ASSET_STATUS_AVAILABLE");
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void changedFileIsFoundSoonAfterTheImport(boolean importedBefore) throws Exception {
-    wholeDatabase();
-    if (importedBefore) {
-      assertThat(importing("--verify").exitCode()).isZero();
+  @Test
+  void imageThatAVmHasChangedIsBuiltAgainOrTakenFromBuilderd() throws Exception {
+    try (OldDaemonFile old = OldDaemonFile.create(file)) {
+      for (String id : List.of("web-1", "web-2", "api-1")) {
+        old.asset(id);
+        old.set(id, "type", 2);
+        old.set(id, "name", id + ".ext4");
+        old.label(id, "docker_image", id.substring(0, 3));
+        blob(id);
+      }
+      old.set("web-2", "created_at", OldDaemonFile.CREATED + 1);
     }
+    blob("web-2", "jello");
+    Path report = directory.resolve("report.jsonl");
+
+    assertThat(importing("--report=" + report).exitCode()).isEqualTo(ExitCodes.CONFLICT);
+
+    assertThat(reasons(report))
+        .isEqualTo(
+            Map.of(
+                "asset web-2",
+                "blob_differs",
+                "asset web-1",
+                "superseded",
+                "image web",
+                "built_again"));
+    assertThat(run("asset", "list", "-oname").out()).isEqualTo("api-1\n");
+
+    Path originals = Files.createDirectory(node.blobDirectory().resolve("builderd"));
+    Files.writeString(originals.resolve("web-1.ext4"), "other");
+    Files.writeString(originals.resolve("web-2.ext4"), "hello");
+    CliRun again = importing();
+
+    assertThat(again.exitCode()).as(again.out()).isZero();
+    assertThat(count(again, "assets", "read")).isEqualTo(3);
+    assertThat(asset("web-1").get("location").getAsString()).isEqualTo("old/web-1");
+    assertThat(asset("web-2").get("location").getAsString()).isEqualTo("builderd/web-2.ext4");
+  }
+
+  @Test
+  void fileThatChangedAfterAnEarlierImportIsFoundSoon() throws Exception {
+    wholeDatabase();
+    assertThat(importing().exitCode()).isZero();
     blob("c", "jello");
     assertThat(importing().exitCode()).isZero();
 

@@ -16,6 +16,7 @@ import dev.assetmanagerd.importer.v1.OldLease;
 import io.grpc.Channel;
 import io.grpc.Status;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -26,13 +27,15 @@ import java.util.function.Function;
  * Sends rows to the cluster in batches, one after the other, and reports the result of each row.
  *
  * <p>Each batch has its own idempotency key. So it may be sent again, to any node, until a node
- * answers. If the node has to read the bytes of an asset, its row is sent alone, since that may
- * take long.
+ * answers. The node reads the bytes of each asset, so the row of a large one is sent alone.
  */
 final class ImportBatches {
   private static final int ASSETS = 250;
   private static final int LEASES = 1000;
   private static final int BYTES = 256 << 10;
+
+  /** How much a node reads for one batch, well within the call's timeout. */
+  private static final long BLOB_BYTES = 64 << 20;
 
   /** Largest row that fits into a call, with room for the rest of the message. */
   private static final int ROW_BYTES = 500 << 10;
@@ -49,13 +52,15 @@ final class ImportBatches {
 
   private final NodeClient client;
   private final ImportReport report;
-  private final boolean verify;
+  private final boolean allowMissingBlobs;
   private final boolean dryRun;
   private final Planned planned;
   private final String run = UUID.randomUUID().toString();
   private final ImportAssetsRequest.Builder assets = ImportAssetsRequest.newBuilder();
   private final ImportLeasesRequest.Builder leases = ImportLeasesRequest.newBuilder();
+  private final List<Answered> answers = new ArrayList<>();
   private int bytes;
+  private long blobBytes;
   private int sent;
 
   /** Receives, during a dry run, the assets that an import would leave in the cluster. */
@@ -63,38 +68,76 @@ final class ImportBatches {
     void plan(String assetId) throws OldDatabaseException;
   }
 
+  /** Receives the result of a row, when its batch has been sent. It must not add rows. */
+  interface Answered {
+    void with(ImportResult result) throws OldDatabaseException;
+  }
+
   ImportBatches(
       NodeClient client,
       ImportReport report,
       boolean allowMissingBlobs,
-      boolean verify,
       boolean dryRun,
       Planned planned) {
     this.client = client;
     this.report = report;
-    this.verify = verify;
     this.dryRun = dryRun;
     this.planned = planned;
-    assets.setAllowMissingBlobs(allowMissingBlobs).setDryRun(dryRun);
+    this.allowMissingBlobs = allowMissingBlobs;
+    assets.setDryRun(dryRun);
     leases.setDryRun(dryRun);
   }
 
+  /** Imports a row, and reports the result. */
   void add(OldAsset row) throws OldDatabaseException {
-    OldAsset asset = verify ? distrusted(row) : row;
-    int size = asset.getSerializedSize();
+    add(row, _ -> {});
+  }
+
+  void add(OldAsset row, Answered then) throws OldDatabaseException {
+    queue(
+        row,
+        allowMissingBlobs,
+        result -> {
+          report(row, result);
+          then.with(result);
+        });
+  }
+
+  /** Imports a row only if its file is there, and leaves the report to the caller. */
+  void attempt(OldAsset row, Answered then) throws OldDatabaseException {
+    queue(row, false, then);
+  }
+
+  void report(OldAsset row, ImportResult result) throws OldDatabaseException {
+    String id = row.getAsset().getId();
+    report.add("asset", id, result);
+    boolean there =
+        result.getVerdict() == Verdict.VERDICT_IMPORTED
+            || result.getVerdict() == Verdict.VERDICT_UNCHANGED;
+    if (dryRun && there) {
+      planned.plan(id);
+    }
+  }
+
+  private void queue(OldAsset row, boolean allowMissing, Answered then)
+      throws OldDatabaseException {
+    int size = row.getSerializedSize();
     if (size > ROW_BYTES) {
-      report.add("asset", asset.getAsset().getId(), tooLarge(size));
+      then.with(tooLarge(size));
       return;
     }
-    if (isReadWhole(asset)) {
-      send(assets.clone().clearAssets().addAssets(asset).build(), true);
-      return;
-    }
-    if (assets.getAssetsCount() == ASSETS || bytes + size > BYTES) {
+    long blob = row.getAsset().getSizeBytes();
+    long toRead = blob <= 0 ? BLOB_BYTES : Math.min(blob, BLOB_BYTES); // 0 is an unknown size
+    if (assets.getAssetsCount() == ASSETS
+        || bytes + size > BYTES
+        || blobBytes + toRead > BLOB_BYTES
+        || allowMissing != assets.getAllowMissingBlobs()) {
       flush();
     }
-    assets.addAssets(asset);
+    assets.setAllowMissingBlobs(allowMissing).addAssets(distrusted(row));
+    answers.add(then);
     bytes += size;
+    blobBytes += toRead;
   }
 
   /** Nodes of every release accept a row with the status ERROR only if its bytes match. */
@@ -104,11 +147,6 @@ final class ImportBatches {
         : row.toBuilder()
             .setAsset(row.getAsset().toBuilder().setStatus(AssetStatus.ASSET_STATUS_ERROR))
             .build();
-  }
-
-  private static boolean isReadWhole(OldAsset asset) {
-    return asset.getAsset().getChecksum().isEmpty()
-        || asset.getAsset().getStatus() == AssetStatus.ASSET_STATUS_ERROR;
   }
 
   private static ImportResult tooLarge(int size) {
@@ -131,8 +169,10 @@ final class ImportBatches {
   /** Sends the rows that were added since the last batch. */
   void flush() throws OldDatabaseException {
     if (assets.getAssetsCount() > 0) {
-      send(assets.build(), false);
+      send(assets.build(), blobBytes == BLOB_BYTES);
       assets.clearAssets();
+      answers.clear();
+      blobBytes = 0;
     }
     if (leases.getLeasesCount() > 0) {
       send(leases.build());
@@ -141,20 +181,13 @@ final class ImportBatches {
     bytes = 0;
   }
 
-  private void send(ImportAssetsRequest request, boolean readWhole) throws OldDatabaseException {
+  private void send(ImportAssetsRequest request, boolean mayTakeLong) throws OldDatabaseException {
     List<ImportResult> results =
-        callWithRetries(channel -> stub(channel, readWhole).importAssets(request)).getResultsList();
+        callWithRetries(channel -> stub(channel, mayTakeLong).importAssets(request))
+            .getResultsList();
     require(results, request.getAssetsCount());
     for (int i = 0; i < results.size(); i++) {
-      ImportResult result = results.get(i);
-      String id = request.getAssets(i).getAsset().getId();
-      report.add("asset", id, result);
-      boolean there =
-          result.getVerdict() == Verdict.VERDICT_IMPORTED
-              || result.getVerdict() == Verdict.VERDICT_UNCHANGED;
-      if (dryRun && there) {
-        planned.plan(id);
-      }
+      answers.get(i).with(results.get(i));
     }
   }
 
@@ -176,11 +209,12 @@ final class ImportBatches {
   }
 
   /**
-   * @param readWhole whether the node reads bytes: then only the client's deadline limits the call
+   * @param mayTakeLong whether the node reads many bytes: then only the client's deadline limits
+   *     the call
    */
-  private static ImportServiceBlockingStub stub(Channel channel, boolean readWhole) {
+  private static ImportServiceBlockingStub stub(Channel channel, boolean mayTakeLong) {
     ImportServiceBlockingStub stub = ImportServiceGrpc.newBlockingStub(channel);
-    return readWhole ? stub : stub.withDeadlineAfter(CALL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    return mayTakeLong ? stub : stub.withDeadlineAfter(CALL_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
   }
 
   /** Repeats a call until a node answers, or until no node has answered for too long. */

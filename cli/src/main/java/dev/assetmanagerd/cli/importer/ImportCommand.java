@@ -28,6 +28,9 @@ import picocli.CommandLine.Parameters;
     description = {
       "Imports the database of a single-node daemon: assets, labels, leases. The file is only read."
           + " First stop the old daemon, and copy its files to the store of the cluster.",
+      "The old daemon let VMs write to its images, so the nodes read every new file, and skip those that have changed."
+          + " To keep such images, also copy *.ext4 and *.metadata.json from builderd's /opt/builderd/rootfs to the"
+          + " directory builderd in the store. The report names the images that must be built again.",
       "Existing assets and leases stay as they are, so the command may be repeated to continue, or to"
           + " add new rows. Assets collected as garbage come back, but deleted assets and ended leases do not.",
       "The exit code is 5 if rows were skipped, or if all assets have been deleted."
@@ -46,7 +49,8 @@ public final class ImportCommand extends RemoteCommand {
   @Option(
       names = "--verify",
       description =
-          "Skips new assets whose bytes do not match their checksum. This may read every blob, and cannot be combined with --dry-run.")
+          "Skips new assets whose bytes do not match their checksum. This is always done.")
+  @SuppressWarnings("unused") // accepted for scripts that have it
   private boolean verify;
 
   @Option(
@@ -95,7 +99,6 @@ public final class ImportCommand extends RemoteCommand {
     require(
         !(skipMissingBlobs && allowMissingBlobs),
         "--skip-missing-blobs and --allow-missing-blobs exclude each other");
-    require(!(verify && dryRun), "--verify and --dry-run exclude each other");
     require(
         oldStoragePath.isAbsolute(),
         "--old-storage-path: %s is not an absolute path",
@@ -109,7 +112,7 @@ public final class ImportCommand extends RemoteCommand {
     try (OldDatabase database = OldDatabase.open(file);
         ImportReport rows = ImportReport.to(report)) {
       ImportBatches batches =
-          new ImportBatches(client, rows, allowMissingBlobs, verify, dryRun, database::plan);
+          new ImportBatches(client, rows, allowMissingBlobs, dryRun, database::plan);
       new ImportRun(database, batches, rows, oldStoragePath)
           .run(Clock.systemUTC().instant().getEpochSecond());
       ImportSummary summary = rows.summary(file, dryRun);
@@ -171,9 +174,13 @@ public final class ImportCommand extends RemoteCommand {
     for (ImportGroup group : summary.getGroupsList()) {
       out()
           .println(
-              "%s %s: %s, %d; the first of them:"
+              "%s %s: %s, %d%s:"
                   .formatted(
-                      group.getKind(), group.getResult(), group.getReason(), group.getCount()));
+                      group.getKind(),
+                      group.getResult(),
+                      group.getReason(),
+                      group.getCount(),
+                      group.getKind().equals(ImportReport.IMAGE) ? "" : "; the first of them"));
       for (ImportRecord example : group.getExamplesList()) {
         out()
             .println(

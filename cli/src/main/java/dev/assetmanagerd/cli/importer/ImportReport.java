@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Counts the results of all rows, and writes each result to a file if one is given. */
 final class ImportReport implements AutoCloseable {
+  static final String IMAGE = "image";
+
   private static final int EXAMPLES = 5;
   private static final JsonFormat.Printer LINE =
       JsonFormat.printer().omittingInsignificantWhitespace().alwaysPrintFieldsWithNoPresence();
@@ -103,6 +105,18 @@ final class ImportReport implements AutoCloseable {
     write(kind, id, "differs", reason, message);
   }
 
+  /** Adds an asset that was not sent, because it must not stand in for a newer one. */
+  void superseded(String id, String message) {
+    ImportCounts.Builder count = counts.computeIfAbsent("asset", _ -> ImportCounts.newBuilder());
+    count.setRead(count.getRead() + 1).setSkipped(count.getSkipped() + 1);
+    write("asset", id, "skipped", "superseded", message);
+  }
+
+  /** Adds a container image that has no asset now. The summary names all of them. */
+  void builtAgain(String image, String message) {
+    write(IMAGE, image, "skipped", "built_again", message);
+  }
+
   /** Rows with a reason are also grouped for the summary. */
   private void write(String kind, String id, String result, String reason, String message) {
     ImportRecord row =
@@ -119,7 +133,7 @@ final class ImportReport implements AutoCloseable {
               kind + " " + result + " " + reason,
               key -> ImportGroup.newBuilder().setKind(kind).setResult(result).setReason(reason));
       group.setCount(group.getCount() + 1);
-      if (group.getExamplesCount() < EXAMPLES) {
+      if (group.getExamplesCount() < EXAMPLES || kind.equals(IMAGE)) {
         group.addExamples(row);
       }
     }

@@ -22,6 +22,7 @@ final class ImportRun implements OldDatabaseRowSink {
   private final OldDatabase database;
   private final ImportBatches batches;
   private final ImportReport report;
+  private final ContainerImages images;
   private final String oldRoot;
 
   /**
@@ -31,6 +32,7 @@ final class ImportRun implements OldDatabaseRowSink {
     this.database = database;
     this.batches = batches;
     this.report = report;
+    this.images = new ContainerImages(batches, report);
     this.oldRoot = oldStoragePath.normalize() + "/";
   }
 
@@ -39,6 +41,7 @@ final class ImportRun implements OldDatabaseRowSink {
    */
   void run(long nowSeconds) throws OldDatabaseException, IOException {
     database.readAssets(nowSeconds, this);
+    images.importAll();
     batches.flush();
     database.readLeases(this);
     batches.flush();
@@ -57,10 +60,13 @@ final class ImportRun implements OldDatabaseRowSink {
           "was %d, but the asset has %d leases that have not expired"
               .formatted(asset.getReferenceCount(), liveLeases));
     }
-    batches.add(
+    OldAsset row =
         old.toBuilder()
             .setAsset(asset.toBuilder().setLocation(location(asset)).clearReferenceCount())
-            .build());
+            .build();
+    if (!images.take(row)) {
+      batches.add(row);
+    }
   }
 
   /**
