@@ -138,7 +138,7 @@ public final class HostAgent {
             with.scheduler());
     var prepared =
         new PreparedDirectories(
-            settings.directory().resolve("prepared"),
+            settings.directory().resolve(PreparedDirectories.FILE_NAME),
             with.closed(with.scheduler().thread("prepared-directories")));
     vms.preparation.recordIn(prepared);
     AgentReportBuilder status =

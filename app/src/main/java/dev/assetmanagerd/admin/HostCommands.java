@@ -11,6 +11,7 @@ public final class HostCommands {
   /** Adds the commands that show, examine and repair the node of this host. */
   public static void addTo(CommandLine root) {
     root.addSubcommand("config", new ConfigCommand())
+        .addSubcommand("directories", new DirectoriesCommand())
         .addSubcommand("doctor", new DoctorCommand())
         .addSubcommand("node", new NodeCommand())
         .addSubcommand("token", new TokenCommand());
@@ -19,7 +20,7 @@ public final class HostCommands {
   /** Adds the commands that include the one with this name. Returns false if there is none. */
   public static boolean addNamedTo(CommandLine root, String name) {
     switch (name) {
-      case "config", "doctor", "node", "token" -> addTo(root);
+      case "config", "directories", "doctor", "node", "token" -> addTo(root);
       case "backup" -> addBackupsTo(root);
       default -> {
         return false;

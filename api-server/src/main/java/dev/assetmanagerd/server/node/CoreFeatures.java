@@ -134,7 +134,7 @@ record CoreFeatures(
             node, config, store, files, recovery.records(), access, garbage, builds.waiter());
     var prepared =
         new PreparedDirectories(
-            config.get(StorageOptions.CACHE_DIR).resolve("prepared"),
+            config.get(StorageOptions.CACHE_DIR).resolve(PreparedDirectories.FILE_NAME),
             node.jobThread("prepared-directories"));
     assets.preparation().recordIn(prepared);
     DirectoryRecorder.start(

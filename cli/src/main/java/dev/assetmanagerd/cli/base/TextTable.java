@@ -106,7 +106,7 @@ public final class TextTable {
   /**
    * @param withHeader false to continue a table whose header was printed before
    */
-  void print(PrintWriter out, Output output, boolean withHeader) {
+  public void print(PrintWriter out, Output output, boolean withHeader) {
     List<List<String>> printed =
         (output == Output.csv ? csvRows : rows)
             .subList(withHeader && output != Output.name ? 0 : 1, rows.size());

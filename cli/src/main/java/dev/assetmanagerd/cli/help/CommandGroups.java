@@ -37,7 +37,7 @@ final class CommandGroups {
               "token",
               "certificate",
               "import")
-          .putAll("This host", "dev", "doctor", "serve", "agent", "config", "node")
+          .putAll("This host", "dev", "doctor", "directories", "serve", "agent", "config", "node")
           .build();
 
   private CommandGroups() {}

@@ -15,6 +15,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedSet;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -54,6 +56,9 @@ public final class PreparedDirectories {
 
   /** Beyond this many missing directories, the one that has been missing longest is forgotten. */
   static final int MISSING_MAX = 20_000;
+
+  /** The journal's name, in an agent's AGENT_DIR or a node's CACHE_DIR. */
+  public static final String FILE_NAME = "prepared";
 
   private static final Logger log = LoggerFactory.getLogger(PreparedDirectories.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
@@ -238,20 +243,46 @@ public final class PreparedDirectories {
   }
 
   private void load() throws IOException {
-    String text = Files.notExists(file) ? "" : new String(Files.readAllBytes(file), UTF_8);
+    List<Line> lines = journal(file);
     Map<String, Map<String, String>> sinceStart = Map.copyOf(directories);
+    lines.forEach(this::apply);
+    linesSinceRewrite += lines.size();
+    sinceStart.forEach((directory, assets) -> lines(directory, assets).forEach(this::apply));
+    loaded = true;
+    findReturned();
+  }
+
+  /**
+   * Reads the journal of an agent or a node, which may be running.
+   *
+   * @return the ids of the assets by their file names, for each directory that exists
+   */
+  public static Map<Path, Map<String, String>> read(Path file) throws IOException {
+    Map<Path, Map<String, String>> all = new TreeMap<>();
+    for (Line line : journal(file)) {
+      Path directory = Path.of(line.directory());
+      if (!line.assetId().isEmpty()) {
+        all.computeIfAbsent(directory, _ -> new TreeMap<>()).put(line.name(), line.assetId());
+      } else if (line.name().equals(FORGOTTEN)) {
+        all.remove(directory);
+      }
+    }
+    all.keySet().removeIf(Files::notExists);
+    return all;
+  }
+
+  private static List<Line> journal(Path file) throws IOException {
+    String text = Files.notExists(file) ? "" : new String(Files.readAllBytes(file), UTF_8);
+    List<Line> lines = new ArrayList<>();
     for (String line : Splitter.on('\n').split(text)) {
       List<String> fields = Splitter.on('\t').limit(3).splitToList(line);
       if (fields.size() == 3
           && isAbsolutePath(fields.get(2) + "/" + fields.get(1))
           && !fields.get(2).isEmpty()) {
-        apply(new Line(fields.get(0), fields.get(1), fields.get(2)));
-        linesSinceRewrite++;
+        lines.add(new Line(fields.get(0), fields.get(1), fields.get(2)));
       }
     }
-    sinceStart.forEach((directory, assets) -> lines(directory, assets).forEach(this::apply));
-    loaded = true;
-    findReturned();
+    return lines;
   }
 
   /** A loss of power can leave anything in the last lines. */
