@@ -15,6 +15,5 @@ all:
     assetmanagerd_metrics_address: "{{ ansible_host }}"
     assetmanagerd_config:
       LOCAL_STORAGE_PATH: /srv/assetmanagerd/blobs
-      PREPARE_OWNER: "1000:1000"  # the user and group of your VMs
     assetmanagerd_agent_config:
       MAX_CACHE_SIZE: 30GiB  # the rest is for blobs and VMs

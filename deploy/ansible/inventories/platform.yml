@@ -26,5 +26,5 @@ all:
       S3_REGION: eu-central-1
       BACKUP_LOCATION: s3://my-backups/prod
       CONFINE_VMS: true
-      PREPARE_OWNER: "1000:1000"  # the user and group of your VMs
+      # PREPARE_OWNER: "UID:GID"  # only if a jailer runs your VMMs as this user; not for metald
       PULL_HOSTS: registry.example.com

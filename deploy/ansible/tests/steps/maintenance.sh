@@ -129,8 +129,8 @@ step_hanging_share() {
   play site "${upgrade[@]}" --limit n1 --tags untagged
   hang /mnt/vm-assets
   on 1 timeout 120 systemctl restart assetmanagerd-agent || fail "the agent does not start"
-  await on 1 assetmanagerd asset prepare kernel --target /srv/assetmanagerd/jails/during-hang "${agent[@]}"
-  on 1 'test "$(stat --format %h /srv/assetmanagerd/jails/during-hang/vmlinux)" -gt 1' || fail "the kernel is no link"
+  await on 1 assetmanagerd asset prepare kernel --target /srv/assetmanagerd/jails/during-hang --shared vmlinux "${agent[@]}"
+  on 1 'test "$(stat --format %h /srv/assetmanagerd/jails/during-hang/vmlinux)" -gt 1' || fail "the shared file is no link"
   agent_sees 1 /srv/assetmanagerd/other/file || fail "the agent has lost another mount"
   on 1 "timeout 60 systemd-run --wait -p ProtectSystem=strict -p 'ReadWritePaths=$(property 1 assetmanagerd ReadWritePaths)' true" ||
     fail "systemd would not start the node"

@@ -8,6 +8,7 @@ import dev.assetmanagerd.config.AgentConfig;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.config.ConfigurationException;
 import dev.assetmanagerd.config.NodeConfig;
+import dev.assetmanagerd.config.PrepareOptions;
 import dev.assetmanagerd.config.RolloutOptions;
 import dev.assetmanagerd.doctor.Doctor.Check;
 import dev.assetmanagerd.setup.StartException;
@@ -154,6 +155,16 @@ public final class DoctorCommand implements Callable<Integer> {
       }
       Optional<TlsSetup> tls = Optional.ofNullable(opened.get());
       all.add(doctor.examine(new Check("vm-access", () -> VmDataSafetyChecks.access(config, tls))));
+      config
+          .get(PrepareOptions.PREPARE_OWNER)
+          .ifPresent(owner ->
+              all.add(
+                  doctor.examine(
+                      new Check(
+                          VmDataSafetyChecks.DISK_OWNER,
+                          () ->
+                              VmDataSafetyChecks.diskOwner(
+                                  owner, DependentSystemdUnits.isActive("metald.service"))))));
       if (agent.isPresent()) {
         all.addAll(new AgentChecks(agent.get(), tls, clock).examine(doctor));
       } else {

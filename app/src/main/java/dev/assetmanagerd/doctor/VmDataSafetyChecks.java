@@ -16,6 +16,7 @@ import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import dev.assetmanagerd.setup.TlsSetup;
 import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.storage.place.FileOwner;
 import dev.assetmanagerd.text.CheckResult;
 import dev.assetmanagerd.text.FileText;
 import dev.assetmanagerd.tls.NodeTls;
@@ -32,6 +33,7 @@ import java.util.Optional;
 /** The checks of what could lose or expose VMs. */
 final class VmDataSafetyChecks {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  static final String DISK_OWNER = "disk-owner";
   private static final String ACCESS = "vm-access";
 
   private VmDataSafetyChecks() {}
@@ -48,6 +50,19 @@ final class VmDataSafetyChecks {
             "set BACKUP_LOCATION and BACKUP_INTERVAL, to keep images, channels and leases too")
         : CheckResult.ok(
             "backups", "every " + TextTable.span(config.get(BackupOptions.BACKUP_INTERVAL)));
+  }
+
+  /**
+   * metald never jails its VMMs, so an owner of their disks is only another user who can read them.
+   */
+  static CheckResult diskOwner(FileOwner owner, boolean metaldRuns) {
+    String found = "VMs' disks belong to " + owner;
+    return metaldRuns && owner.uid() != 0
+        ? CheckResult.warning(
+            DISK_OWNER,
+            found + ", who can read and change them",
+            "remove PREPARE_OWNER; metald runs Firecracker as root, and does not need it")
+        : CheckResult.ok(DISK_OWNER, found);
   }
 
   /** Asks the running node. */

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
@@ -50,6 +51,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -100,12 +102,16 @@ class PreparingTest {
   }
 
   @Test
-  void kernelIsLinkedAndRootFileSystemIsCopied() throws Exception {
+  void vmThatWritesToItsFilesChangesNoOtherFile() throws Exception {
     Asset kernel = service.upload(kernel("k").setId("k"), bytes(5000, 1));
     Asset rootfs = service.upload(rootfs("r").setId("r"), bytes(7000, 2));
     prepare("k", "r");
 
-    assertThat(Files.isSameFile(blob(kernel), target.resolve("vmlinux"))).isTrue();
+    // Root could write to a link despite its permissions.
+    assertThat(Files.isSameFile(blob(kernel), target.resolve("vmlinux"))).isFalse();
+    assertThat(Files.getAttribute(target.resolve("vmlinux"), "unix:nlink")).isEqualTo(1);
+    assertThat(Files.getPosixFilePermissions(target.resolve("vmlinux")))
+        .isEqualTo(PosixFilePermissions.fromString("r--r--r--"));
     assertThat(Files.isSameFile(blob(rootfs), target.resolve("rootfs.ext4"))).isFalse();
     Files.write(target.resolve("rootfs.ext4"), new byte[] {1, 2, 3});
     assertThat(Files.readAllBytes(blob(rootfs)))
@@ -309,8 +315,9 @@ class PreparingTest {
   }
 
   @Test
-  void firstDiskWithoutAnOwnerCausesAWarning() {
+  void firstDiskWithoutAnOwnerIsLogged() {
     Logger logger = (Logger) LoggerFactory.getLogger(AssetPlacer.class);
+    logger.setLevel(Level.INFO);
     ListAppender<ILoggingEvent> lines = new ListAppender<>();
     lines.start();
     logger.addAppender(lines);
@@ -328,6 +335,7 @@ class PreparingTest {
       }
     } finally {
       logger.detachAppender(lines);
+      logger.setLevel(null);
     }
 
     assertThat(lines.list)

@@ -22,6 +22,7 @@ import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -113,9 +114,8 @@ class PreparingWithHeadersTest {
     assertThat(service.vmRoot).doesNotExist();
   }
 
-  /** A link shares its owner with the blob and with all VMs, so it must not change. */
   @Test
-  void onlyCopiedFilesGetTheRequestedOwner() throws Exception {
+  void onlyWritableFilesGetTheRequestedOwner() throws Exception {
     assumeTrue(Integer.valueOf(0).equals(Files.getAttribute(directory, "unix:uid")), "needs root");
 
     var _ = prepare(header(OWNER, "61234:61235"), "r1", "k");
@@ -123,7 +123,8 @@ class PreparingWithHeadersTest {
     assertThat(Files.getAttribute(target.resolve("rootfs.ext4"), "unix:uid")).isEqualTo(61234);
     assertThat(Files.getAttribute(target.resolve("rootfs.ext4"), "unix:gid")).isEqualTo(61235);
     assertThat(Files.getAttribute(target.resolve("vmlinux"), "unix:uid")).isEqualTo(0);
-    assertThat(service.module.prepareCounters().files.get(PlacementMethod.LINKED)).isEqualTo(1);
+    assertThat(Files.getPosixFilePermissions(target.resolve("vmlinux")))
+        .contains(PosixFilePermission.OTHERS_READ);
   }
 
   @ParameterizedTest
@@ -196,14 +197,14 @@ class PreparingWithHeadersTest {
     PrepareCounters counters = service.module.prepareCounters();
     assertThat(counters.preparations.sum()).isEqualTo(2);
     assertThat(counters.nanos.sum()).isPositive();
-    assertThat(counters.files.get(PlacementMethod.LINKED)).isEqualTo(1);
+    assertThat(counters.files.get(PlacementMethod.LINKED)).isZero();
     assertThat(counters.files.get(PlacementMethod.UNCHANGED)).isEqualTo(2);
     assertThat(
             counters.files.get(PlacementMethod.COPIED)
                 + counters.files.get(PlacementMethod.REFLINKED))
-        .isEqualTo(1);
+        .isEqualTo(2);
     assertThat(counters.bytesCopied.sum())
-        .isEqualTo(5000 * counters.files.get(PlacementMethod.COPIED));
+        .isEqualTo(counters.files.get(PlacementMethod.COPIED) == 0 ? 0 : 5000 + 900);
   }
 
   private void register(String id, String location) {

@@ -25,13 +25,14 @@ public final class PrepareOptions {
                   + " host.");
 
   public static final Option<PlacementMode> PREPARE_KERNEL =
-      ALL.add("PREPARE_KERNEL", MODE, "link")
+      ALL.add("PREPARE_KERNEL", MODE, "read_only_copy")
           .help(
-              "How kernels are placed. `link`: all VMs share one read-only file. `copy`: each VM"
-                  + " gets its own, a reflink where possible.");
+              "How kernels are placed. `read_only_copy` and `copy`: each VM gets its own file, a"
+                  + " reflink where possible. `link`: all VMs share one read-only file, which is unsafe"
+                  + " if a VMM runs as root, as metald's does.");
 
   public static final Option<PlacementMode> PREPARE_INITRD =
-      ALL.add("PREPARE_INITRD", MODE, "link").help("How initial RAM disks are placed.");
+      ALL.add("PREPARE_INITRD", MODE, "read_only_copy").help("How initial RAM disks are placed.");
 
   public static final Option<PlacementMode> PREPARE_ROOTFS =
       ALL.add("PREPARE_ROOTFS", MODE, "copy").help("How root file systems are placed.");
@@ -42,13 +43,13 @@ public final class PrepareOptions {
   public static final Option<Optional<FileOwner>> PREPARE_OWNER =
       ALL.add("PREPARE_OWNER", OptionTypes.FILE_OWNER, "none")
           .help(
-              "Owner of files that are placed as copies, `uid:gid` in numbers. `none`: the node's"
-                  + " own user. Links keep the owner of the shared file.");
+              "Owner of the writable files, `uid:gid` in numbers. Set it only if a jailer runs your"
+                  + " VMM as that user; metald needs none. `none`: the agent's or node's own user.");
 
   public static final Option<Integer> PREPARE_MODE =
       ALL.add("PREPARE_MODE", OptionTypes.FILE_MODE, "0600")
           .help(
-              "Permissions of files that are placed as copies, in octal. Only users who may read"
+              "Permissions of the writable files, in octal. Only users who may read"
                   + " them can enter a new VM directory.");
 
   public static final Option<Integer> PREPARE_AHEAD =

@@ -247,7 +247,7 @@ final class FileStager {
     Inode source = source(file.path());
     Made made =
         switch (item.mode()) {
-          case LINK -> stageLink(item, file, source, existing);
+          case LINK, READ_ONLY_COPY -> stageReadOnly(item, file, source, existing);
           case COPY -> stageOwn(item, file, source, existing);
         };
     return staged(made, source.size());
@@ -256,7 +256,7 @@ final class FileStager {
   private static void finish(Unfinished file, boolean wasReady) throws IOException {
     Copy copy = file.copy();
     checkSize(copy.source().path(), file.sizeBytes(), copy.file());
-    if (file.item().mode() == PlacementMode.LINK && !file.moved()) {
+    if (file.item().mode() != PlacementMode.COPY && !file.moved()) {
       HardLinkPolicy.checkCopy(copy.source(), copy.file());
     }
     if (file.item().extendTo() > file.sizeBytes()) {
@@ -283,7 +283,7 @@ final class FileStager {
   private static void stamp(Unfinished file, boolean durable) throws IOException {
     Copy copy = file.copy();
     if (!durable) {
-      if (file.item().mode() == PlacementMode.LINK && !ReadyCopies.isLarge(copy.source())) {
+      if (file.item().mode() != PlacementMode.COPY && !ReadyCopies.isLarge(copy.source())) {
         return;
       }
       if (!copy.source().validStamps().contains(ContentIdAttribute.read(copy.file()))) {
@@ -310,7 +310,7 @@ final class FileStager {
         : new Staged(made.method(), made.temp(), bytes);
   }
 
-  private @Nullable Made stageLink(
+  private @Nullable Made stageReadOnly(
       PlacementItem item, PlacementSource.OfFile file, Inode source, @Nullable Inode existing)
       throws IOException {
     // The same blob may be secret in one asset and public in another. A VM that uses the public
@@ -319,7 +319,9 @@ final class FileStager {
         PrivateBlobSharing.isSecret(source)
             && (item.secret() || access.owner().isPresent())
             && file.isBlob();
-    if (!file.movable() && (secret || HardLinkPolicy.isLinkable(source))) {
+    if (item.mode() == PlacementMode.LINK
+        && !file.movable()
+        && (secret || HardLinkPolicy.isLinkable(source))) {
       boolean needsGrant = secret && access.owner().isPresent();
       if (existing != null && existing.isSameAs(source) && (!needsGrant || reserve(file.path()))) {
         return null;

@@ -71,7 +71,7 @@ final class OverwriteGuard {
    * enough in the place of a disk, where people put links, devices and write-protected disks.
    */
   private static boolean isUnwritten(Inode file, PlacementMode wanted) {
-    boolean shared = wanted == PlacementMode.LINK;
+    boolean shared = wanted != PlacementMode.COPY;
     if (!file.isRegularFile()) {
       return shared;
     }

@@ -9,5 +9,11 @@ public enum PlacementMode {
    * Read-only: a hard link to the source if the file system and the source's permissions allow it,
    * else a read-only clone or copy.
    */
-  LINK
+  LINK,
+
+  /**
+   * Read-only, but never a hard link, because permissions do not stop a VMM that runs as root.
+   * Everybody can read it, as with a link.
+   */
+  READ_ONLY_COPY
 }

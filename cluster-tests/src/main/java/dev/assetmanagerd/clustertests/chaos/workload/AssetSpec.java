@@ -9,7 +9,7 @@ import java.util.List;
  *
  * @param id of the asset
  * @param group number of its group, for lists
- * @param type kernels are hard-linked when they are prepared; disk images are then written to
+ * @param type kernels are read-only when they are prepared; disk images are then written to
  * @param uploaded whether clients upload its bytes each time; otherwise they register it for
  *     existing bytes
  * @param steady whether it is never deleted by force

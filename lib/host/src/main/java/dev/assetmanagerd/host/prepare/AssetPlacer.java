@@ -113,7 +113,7 @@ final class AssetPlacer {
   boolean isHarmless(VmDirectoryLayout guess) {
     return guess.entries.stream()
             .allMatch(entry ->
-                entry.file().getShared()
+                entry.mode() == PlacementMode.LINK
                     && !entry.file().getSecret()
                     && files.needsNoFetch(entry.asset()))
         && guess.found.stream()
@@ -301,10 +301,10 @@ final class AssetPlacer {
     if (directory.locksOutGuest()
         && items.stream().anyMatch(item -> item.mode() == PlacementMode.COPY)
         && !warnedOfOwner.getAndSet(true)) {
-      log.warn(
-          "the disks in {} belong to this program's user. If your VMs run as another user, as with"
-              + " the jailer, they cannot open them: set UNKEY_ASSETMANAGERD_PREPARE_OWNER to that"
-              + " uid:gid, or send the header Assetmanager-Owner",
+      log.info(
+          "the disks in {} belong to this program's user, which is right for a VMM that runs as root,"
+              + " as metald's does. If a jailer runs yours as another user, set"
+              + " UNKEY_ASSETMANAGERD_PREPARE_OWNER to that uid:gid, or send the header Assetmanager-Owner",
           directory.path());
     }
     return warnings;

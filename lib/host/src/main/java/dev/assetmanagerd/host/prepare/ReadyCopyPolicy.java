@@ -127,7 +127,7 @@ public final class ReadyCopyPolicy implements AutoCloseable {
    * meanwhile.
    */
   public void make(Asset asset, LocalBlob file) throws IOException {
-    if (copies.isPresent() && options.mode(asset.getType()) == PlacementMode.COPY) {
+    if (copies.isPresent() && options.mode(asset.getType()) != PlacementMode.LINK) {
       for (Path root : copies.get().roots()) {
         keep(copies.get(), asset, file, root, options.ahead());
       }
@@ -137,7 +137,7 @@ public final class ReadyCopyPolicy implements AutoCloseable {
   /** Whether VMs would get ready copies of an asset. */
   public boolean areMadeOf(Asset asset) {
     return options.ahead() > 0
-        && options.mode(asset.getType()) == PlacementMode.COPY
+        && options.mode(asset.getType()) != PlacementMode.LINK
         && asset.getSizeBytes() >= ReadyCopies.MIN_BYTES;
   }
 
@@ -194,7 +194,7 @@ public final class ReadyCopyPolicy implements AutoCloseable {
     try {
       List<Asset> labelled =
           assets.labelled().stream()
-              .filter(asset -> options.mode(asset.getType()) == PlacementMode.COPY)
+              .filter(asset -> options.mode(asset.getType()) != PlacementMode.LINK)
               .toList();
       Instant now = clock.instant();
       ready.deleteStale();

@@ -47,7 +47,12 @@ final class VmDirectoryLayout {
    * @param named what the call has named: the asset itself, or its set
    * @param placedAs the checksum that the VM's own copy is known by
    */
-  record Entry(Found named, Asset asset, SetFile file, String placedAs) {
+  record Entry(Found named, Asset asset, SetFile file, String placedAs, PlacementMode mode) {
+    Entry(Found named, Asset asset, SetFile file, String placedAs) {
+      this(
+          named, asset, file, placedAs, file.getShared() ? PlacementMode.LINK : PlacementMode.COPY);
+    }
+
     boolean isMember() {
       return SetWithManifest.isSet(named.asset());
     }
@@ -72,7 +77,7 @@ final class VmDirectoryLayout {
           new PlacementItem(
               new PlacementSource.OfFile(source, asset.getChecksum(), movable),
               file.getName(),
-              file.getShared() ? PlacementMode.LINK : PlacementMode.COPY,
+              mode,
               file.getSecret(),
               file.getExtendToBytes(),
               origin);
@@ -152,10 +157,11 @@ final class VmDirectoryLayout {
             SetFile.newBuilder()
                 .setName(name)
                 .setSizeBytes(asset.getSizeBytes())
-                .setShared(mode == PlacementMode.LINK)
+                .setShared(mode != PlacementMode.COPY)
                 .setSecret(asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE)
                 .build(),
-            asset.getChecksum()));
+            asset.getChecksum(),
+            mode));
   }
 
   /**
