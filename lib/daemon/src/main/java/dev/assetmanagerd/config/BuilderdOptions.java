@@ -22,7 +22,7 @@ public final class BuilderdOptions {
       ALL.add("BUILDERD_ENDPOINT", OptionTypes.URL, "https://localhost:8082")
           .help(
               "URL of builderd. Every node must be able to reach it, because every node can become"
-                  + " the leader.");
+                  + " the leader, or need the metadata of an upload.");
 
   public static final Option<List<String>> BUILDERD_SPIFFE_IDS =
       ALL.add("BUILDERD_SPIFFE_IDS", OptionTypes.SPIFFE_IDS, "/service/builderd")
@@ -43,8 +43,8 @@ public final class BuilderdOptions {
   public static final Option<Integer> BUILDERD_MAX_RETRIES =
       ALL.add("BUILDERD_MAX_RETRIES", OptionTypes.integer(0, 100), "3")
           .help(
-              "How many times the leader retries a build if builderd did not accept it, or "
-                  + "lost it.");
+              "How many times the leader retries a build if builderd did not accept it or lost it,"
+                  + " or if its upload broke off.");
 
   public static final Option<Duration> BUILDERD_RETRY_DELAY =
       ALL.add("BUILDERD_RETRY_DELAY", OptionTypes.DURATION_OR_ZERO, "5s")

@@ -12,13 +12,14 @@ import java.time.Duration;
  * @param callTimeout of one call to builderd
  * @param timeout of one build, counted from the first request for it
  * @param autoRegister whether builderd uploads its results
- * @param maxRetries how often a build is requested again if builderd did not accept it, or lost it
+ * @param maxRetries how often a build is requested again if builderd did not accept it or lost it,
+ *     or if its upload broke off
  * @param retryDelay pause before the first retry; doubles for each further one
  * @param pollInterval pause between two questions for the progress of a build
  * @param startGrace how long to wait for the result if it is unknown whether builderd accepted the
  *     build; after that, the request is repeated
  * @param uploadGrace how long the asset may take to appear after builderd has reported the build as
- *     complete
+ *     complete, if the leader cannot tell whether its upload is running
  * @param failureTtl how long requests get the failure of a build; doubles for each further failure
  *     in a row, up to an hour
  */
