@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
+import dev.assetmanagerd.builderd.v1.BuildJob;
 import dev.assetmanagerd.builderd.v1.BuildState;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.RpcTable;
@@ -28,6 +29,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -50,8 +52,13 @@ public final class BuilderdUploads {
 
   private static final String UPLOADING = "uploading to ";
 
-  /** With TLS, builderd waits only 10 s for the answer to its upload. */
-  private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(7);
+  /** Giving up costs a whole build, so a slow builderd gets as long as it waits itself. */
+  private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(30);
+
+  /** For an image that is stored anyway. With TLS, builderd waits only 10 s for the answer. */
+  private static final Duration OPTIONAL_METADATA_TIMEOUT = Duration.ofSeconds(5);
+
+  private static final int METADATA_TRIES = 9;
 
   private static final Backoff METADATA_RETRIES = Backoff.ofMillis(100, 1000);
 
@@ -199,8 +206,14 @@ public final class BuilderdUploads {
     private final Asset result;
     private final AtomicLong receivedBytes = new AtomicLong();
 
+    /** Asked for while the bytes arrive, because a node's first call to builderd is slow. */
+    private final CompletableFuture<BuildJob> early;
+
     private Upload(Asset result) {
       this.result = result;
+      this.early =
+          CompletableFuture.completedFuture(result.getBuildId())
+              .thenComposeAsync(builderd::get, io);
     }
 
     public void received(long bytes) {
@@ -241,7 +254,11 @@ public final class BuilderdUploads {
       if (known.stored() || (!known.requested() && result.containsLabels(AccessScope.MARK))) {
         return ByteString.EMPTY;
       }
-      Deadline deadline = Deadlines.after(METADATA_TIMEOUT);
+      if (early.state() == Future.State.SUCCESS && early.resultNow().hasImageMetadata()) {
+        return ContainerMetadata.of(early.resultNow());
+      }
+      Deadline deadline =
+          Deadlines.after(known.requested() ? METADATA_TIMEOUT : OPTIONAL_METADATA_TIMEOUT);
       for (int failures = 0; ; failures++) {
         try {
           return ContainerMetadata.of(
@@ -255,7 +272,9 @@ public final class BuilderdUploads {
                 "build {} is stored without metadata: {}", result.getBuildId(), e.getMessage());
             return ByteString.EMPTY;
           }
-          if (!Await.pause(METADATA_RETRIES.pause(failures)) || deadline.isExpired()) {
+          if (failures + 1 == METADATA_TRIES
+              || deadline.isExpired()
+              || !Await.pause(METADATA_RETRIES.pause(failures))) {
             throw ApiErrors.unavailable(
                 "build_id: %s cannot get the metadata of build %s: %s"
                     .formatted(nodeId, ApiErrors.quoted(result.getBuildId()), e.getMessage()));
