@@ -24,6 +24,8 @@ export const ACTIONS = {
   move_channel: "Move channel",
   roll_back_channel: "Roll back channel",
   delete_channel: "Delete channel",
+  release_image: "Release image",
+  roll_back_image: "Roll back image",
   acquire_asset: "Take lease",
   acquire_leases: "Take leases",
   renew_leases: "Renew leases",

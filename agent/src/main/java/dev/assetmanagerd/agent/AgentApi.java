@@ -44,6 +44,7 @@ import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.lease.v1.ReleaseHolderRequest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.set.v1.ListPendingSnapshotsResponse;
 import dev.assetmanagerd.set.v1.SetServiceGrpc;
 import dev.assetmanagerd.settings.AgentSettings;
@@ -60,6 +61,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -208,8 +210,9 @@ final class AgentApi {
       Call<QueryAssetsRequest, QueryAssetsResponse> call) {
     CallScope scope = CallScope.current();
     Predicate<Asset> visible = visibleToCaller();
-    QueryAssetsRequest asked = call.request();
+    QueryAssetsRequest asked = Standings.forThisHost(call.request());
     AssetQuery query = AssetRequestChecks.query(asked);
+    String arch = AssetRequestChecks.arch(asked);
     if (AssetRequestChecks.forcesRebuild(asked)) {
       // The next VM of this host should get the new image, too.
       return offline.unlessAway(
@@ -219,23 +222,20 @@ final class AgentApi {
             var _ = reply.thenRun(assets.recent()::clear);
             return reply;
           },
-          () -> offline.query(asked.getChannel(), query, visible));
+          () -> offline.query(asked.getChannel(), query, arch, visible));
     }
     Supplier<CompletableFuture<Reply<QueryAssetsResponse>>> online =
         () ->
             scope.hasDefaultConsistency()
                 ? cluster.readAtLeader(call.method(), asked, call.passedOn())
-                : calls.forward(call);
+                : cluster.call(call.method(), asked, call.passedOn());
     return offline.either(
         scope,
         () -> assets.recent().orAsk(scope, () -> question(asked, query), online),
-        () -> offline.query(asked.getChannel(), query, visible),
+        () -> offline.query(asked.getChannel(), query, arch, visible),
         answer ->
             asked.getChannel().isEmpty()
-                && offline
-                    .chosenKernel(query)
-                    .map(id -> !id.equals(answer.getAssets(0).getId()))
-                    .orElseGet(() -> newest.hasNewerMatch(query, answer.getAssets(0))));
+                && offline.isOutdated(query, arch, answer.getAssets(0), newest));
   }
 
   private CompletableFuture<Reply<GetAssetResponse>> get(
@@ -320,7 +320,7 @@ final class AgentApi {
                 && answer.getNextPageToken().isEmpty(),
         (change, answer) ->
             change.getId().equals(asked.getChannel())
-                || change.getId().equals(ChannelRules.CHOSEN_KERNEL)
+                || ChannelRules.choosingFor(query).equals(Optional.of(change.getId()))
                 || query.matches(change.getAsset())
                 || answer.getAssetsList().stream()
                     .anyMatch(asset -> asset.getId().equals(change.getId())));

@@ -13,14 +13,14 @@ import dev.assetmanagerd.build.BuildWaiter;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
+import dev.assetmanagerd.host.prepare.LocalCallerCheck;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.BuildRequested;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AccessScope;
-import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetQuery;
-import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.RegistryView;
@@ -32,7 +32,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +55,15 @@ public final class AssetQueries {
    */
   private record Request(
       CallScope scope, QueryAssetsRequest message, AssetQuery query, Deadline deadline) {
+    /** The architecture of the caller's host; empty if that is not known. */
+    String arch() {
+      boolean local =
+          message.getType() == AssetType.ASSET_TYPE_KERNEL
+              && message.getArch().isEmpty()
+              && LocalCallerCheck.contains(scope.caller());
+      return AssetRequestChecks.arch(local ? Standings.forThisHost(message) : message);
+    }
+
     /** With automatic builds, an image whose bytes are lost does not count: it is built again. */
     AssetQuery usable() {
       return message.getBuildOptions().getEnableAutoBuild()
@@ -101,7 +109,7 @@ public final class AssetQueries {
         .read(
             scope,
             request.deadline(),
-            view -> withRebuild(view, request, find(view, request.usable(), wanted), wanted))
+            view -> withRebuild(view, request, find(view, request, wanted), wanted))
         .thenCompose(found ->
             found.wanted().isPresent()
                 ? build(request, found.wanted().get(), context)
@@ -117,40 +125,11 @@ public final class AssetQueries {
   }
 
   /** Lists the matching assets. If there are none, checks whether the wanted build may start. */
-  private Found find(RegistryView view, AssetQuery query, Optional<RequestBuild> wanted) {
-    AssetPage page =
-        chosenKernel(view, query)
-            .map(chosen -> beginningWith(chosen, view, query))
-            .orElseGet(() -> view.found(query));
+  private Found find(RegistryView view, Request request, Optional<RequestBuild> wanted) {
+    AssetPage page = view.results().page(request.usable(), request.arch());
     return new Found(
         page,
         page.assets().isEmpty() ? wanted.map(build -> buildable(view, build)) : Optional.empty());
-  }
-
-  /** The kernel that an operator has chosen, unless it cannot be used or does not match. */
-  private static Optional<Asset> chosenKernel(RegistryView view, AssetQuery query) {
-    return query.type() == AssetType.ASSET_TYPE_KERNEL
-        ? view.asset(view.channels().resolve(ChannelRules.CHOSEN_KERNEL))
-            .filter(AssetQueries::isAvailable)
-            .filter(query::matches)
-        : Optional.empty();
-  }
-
-  /** A page of a listing in which one asset has moved to the front. */
-  private static AssetPage beginningWith(Asset first, RegistryView view, AssetQuery query) {
-    AssetPage page = view.found(query.limit(query.limit() + 1));
-    List<Asset> all =
-        Stream.concat(
-                query.after() == null ? Stream.of(first) : Stream.empty(),
-                page.assets().stream().filter(asset -> !asset.getId().equals(first.getId())))
-            .toList();
-    List<Asset> assets = all.stream().limit(query.limit()).toList();
-    if (assets.size() == all.size()) {
-      return new AssetPage(assets, page.next());
-    }
-    Asset last = assets.getLast();
-    long position = last.equals(first) ? Long.MAX_VALUE : last.getCreatedAt();
-    return new AssetPage(assets, new AssetCursor(position, last.getId()));
   }
 
   /** If the image cannot be built again now, the VM still gets the one that exists. */

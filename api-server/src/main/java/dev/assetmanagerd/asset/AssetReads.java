@@ -29,6 +29,7 @@ import io.grpc.Deadline;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -201,13 +202,20 @@ public final class AssetReads {
 
   public CompletableFuture<ListAssetsResponse> list(CallScope scope, ListAssetsRequest request) {
     AssetQuery query = AssetRequestChecks.list(request);
-    return registry
-        .read(scope, registry.deadline(), view -> view.list(query, request.getWithoutSaves()))
-        .thenApply(page ->
-            ListAssetsResponse.newBuilder()
-                .addAllAssets(page.assets())
-                .setNextPageToken(token(page, query))
-                .build());
+    return registry.read(
+        scope,
+        registry.deadline(),
+        view -> {
+          AssetPage page = view.list(query, request.getWithoutSaves());
+          return ListAssetsResponse.newBuilder()
+              .addAllAssets(page.assets())
+              .setNextPageToken(token(page, query))
+              .putAllStandings(
+                  request.getWithStandings()
+                      ? view.context().standings().ofAll(page.assets())
+                      : Map.of())
+              .build();
+        });
   }
 
   public static String token(AssetPage page, AssetQuery query) {

@@ -20,6 +20,7 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.call.registry.VmReadAudit;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
 import dev.assetmanagerd.host.files.SignatureCheck;
+import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
@@ -103,7 +104,7 @@ public final class AssetRegistration {
     }
     signatures.announced(wanted, given);
     Asset stored = checkedAgainstStorage(scope, store, wanted);
-    checkContent(scope, store, stored);
+    ImageContent recognised = checkContent(scope, store, stored);
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset asset = BuildLabels.addTo(stored, registry, deadline);
     signatures.complete(asset, given);
@@ -116,6 +117,8 @@ public final class AssetRegistration {
                     .setStoreId(inUse.id())
                     .setSparseDigest(content.sparseDigest(asset.getChecksum())));
     onlyInTerm.ifPresent(command::setOnlyInTerm);
+    Arrivals.of(registry, asset, recognised, /* mayRepeat= */ false)
+        .ifPresent(command.getRegisterAssetBuilder()::setArrival);
     AssetRegistered registered =
         registry.proposeAndWait(scope, scope.keyed(command), deadline).getAssetRegistered();
     if (!registered.getExisted() && isDeleted(store, asset)) {
@@ -128,6 +131,7 @@ public final class AssetRegistration {
               + " were deleted while they were being registered");
     }
     recordReplaced(asset, deadline);
+    Arrivals.warnIfUnused(registry, scope, asset, registered.getAsset());
     return registered.getAsset();
   }
 
@@ -153,9 +157,12 @@ public final class AssetRegistration {
     }
   }
 
-  private void checkContent(CallScope scope, BlobReader store, Asset asset) throws IOException {
+  private ImageContent checkContent(CallScope scope, BlobReader store, Asset asset)
+      throws IOException {
     try {
-      settings.check().apply(scope, "type", asset, content.recognise(store, asset));
+      ImageContent recognised = content.recognise(store, asset);
+      settings.check().apply(scope, "type", asset, recognised);
+      return recognised;
 
     } catch (NoSuchFileException e) {
       throw nothingAt(asset.getBackend(), asset.getLocation());

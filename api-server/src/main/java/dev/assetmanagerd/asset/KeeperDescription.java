@@ -35,6 +35,14 @@ public final class KeeperDescription {
     }
     return switch (keeper) {
       case Keeper.InChannel(var holder) -> inChannel(view, holder, asset);
+      case Keeper.ForImageName(String name, boolean rolledBack) ->
+          reason(
+              Kind.KIND_KEPT_FOR_IMAGE_NAME,
+              "the image "
+                  + name
+                  + (rolledBack
+                      ? " was rolled back to it"
+                      : " moves to it when the hosts are warm"));
       case Keeper.InSet(String set) ->
           reason(
               Kind.KIND_IN_SET,

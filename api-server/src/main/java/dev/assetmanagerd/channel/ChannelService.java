@@ -3,6 +3,7 @@ package dev.assetmanagerd.channel;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.asset.AssetContentDetector;
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.asset.ExactFields;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RpcTable;
@@ -20,7 +21,6 @@ import dev.assetmanagerd.channel.v1.ListChannelsResponse;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.channel.v1.MoveChannelResponse;
-import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.RollBackChannelRequest;
 import dev.assetmanagerd.channel.v1.RollBackChannelResponse;
 import dev.assetmanagerd.fleet.FleetPrefetcher;
@@ -32,16 +32,13 @@ import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Moves, reads and deletes channels. */
 public final class ChannelService {
-  private static final Duration DEFAULT_WARM_TIMEOUT = Duration.ofHours(1);
 
   private final RegistryAccess registry;
   private final FleetPrefetcher fleet;
@@ -82,7 +79,7 @@ public final class ChannelService {
             .setName(
                 name(request.getName(), request.hasExact() ? request.getExact() : null, command))
             .setAssetId(FieldChecks.idOrChannel("asset_id", target))
-            .setNote(note(request.getNote()));
+            .setNote(ChannelRequests.note(request.getNote()));
     if (request.hasExpectedRevision()) {
       move.setExpectedRevision(request.getExpectedRevision());
     }
@@ -91,7 +88,7 @@ public final class ChannelService {
     }
     if (request.hasWarm()) {
       var _ = fleet.selector("warm.hosts", request.getWarm().getHosts());
-      move.mergeFrom(warmMove(request.getWarm()));
+      move.mergeFrom(ChannelRequests.warmMove(request.getWarm()));
     }
     checkContent(move.getAssetId());
     return change(
@@ -107,21 +104,6 @@ public final class ChannelService {
     }
     command.setExpectedChannel(ExactFields.channel("exact", exact, plain));
     return exact.getName();
-  }
-
-  /** Returns the fields that make a move wait for warm hosts. */
-  public static MoveChannel warmMove(MoveChannelRequest.Warm warm) {
-    long seconds = FieldChecks.seconds("warm.timeout_seconds", warm.getTimeoutSeconds());
-    if (warm.getPercent() < 0 || warm.getPercent() > 100) {
-      throw ApiErrors.invalid(
-          "warm.percent", "is " + warm.getPercent() + "; must be from 1 to 100");
-    }
-    return MoveChannel.newBuilder()
-        .setWarmHosts(warm.getHosts())
-        .setWarmPercent(warm.getPercent() % 100)
-        .setWarmMillis(
-            seconds == 0 ? DEFAULT_WARM_TIMEOUT.toMillis() : TimeUnit.SECONDS.toMillis(seconds))
-        .build();
   }
 
   /** A rollback is not checked: it must work at once, whatever is down. */
@@ -149,7 +131,7 @@ public final class ChannelService {
             .setName(
                 name(request.getName(), request.hasExact() ? request.getExact() : null, command))
             .setToRevision(request.getToRevision())
-            .setNote(note(request.getNote()));
+            .setNote(ChannelRequests.note(request.getNote()));
     if (request.hasExpectedRevision()) {
       back.setExpectedRevision(request.getExpectedRevision());
     }
@@ -191,14 +173,6 @@ public final class ChannelService {
         .proposeAndWait(scope, scope.keyed(command), deadline)
         .getChannelChanged()
         .getChannel();
-  }
-
-  private static Note note(Note note) {
-    return Note.newBuilder()
-        .setMovedBy(
-            FieldChecks.text("note.moved_by", note.getMovedBy(), FieldChecks.MAX_NAME_CHARS))
-        .setReason(FieldChecks.text("note.reason", note.getReason(), FieldChecks.MAX_NAME_CHARS))
-        .build();
   }
 
   private CompletableFuture<GetChannelResponse> get(CallScope scope, GetChannelRequest request) {

@@ -6,7 +6,6 @@ import dev.assetmanagerd.base.Backoff;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.FleetPrefetcher;
@@ -28,12 +27,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * On the leader, warms the hosts for channels that wait for it, and then moves these channels. The
- * waiting moves are in the registry, so the next leader continues. Thread-safe.
+ * On the leader, warms the hosts for channels and image names that wait for it, and then moves
+ * them. The waiting moves are in the registry, so the next leader continues. Thread-safe.
  */
 public final class ChannelWarming implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(ChannelWarming.class);
@@ -56,16 +56,21 @@ public final class ChannelWarming implements LeaderJob {
   private final Executor thread;
 
   /** Used by the thread alone. */
-  private final Map<Channel, Try> tries = new HashMap<>();
+  private final Map<Move, Try> tries = new HashMap<>();
 
   /** Moves whose hosts are being asked. Used by the thread alone. */
-  private final Set<Channel> asking = new HashSet<>();
+  private final Set<Move> asking = new HashSet<>();
 
   /** When the hosts were last told to fetch, and how often before that. */
   private record Try(long clockMillis, int earlier) {}
 
   /** A move that waits, as of one moment. */
-  private record Waiting(Channel channel, Asset asset, long clockMillis) {}
+  private record Waiting(Move pending, Asset asset, long clockMillis) {}
+
+  /**
+   * @param ofImage whether the name is that of an image, and not of a channel
+   */
+  private record Move(String name, boolean ofImage, Warming warming) {}
 
   private ChannelWarming(NodeContext node, FleetPrefetcher fleet, Executor thread) {
     this.registry = node.registry();
@@ -84,9 +89,9 @@ public final class ChannelWarming implements LeaderJob {
   @Override
   public void run(long term) {
     List<Waiting> moves = registry.readLocal(ChannelWarming::waiting);
-    tries.keySet().retainAll(moves.stream().map(Waiting::channel).collect(Collectors.toSet()));
+    tries.keySet().retainAll(moves.stream().map(Waiting::pending).collect(Collectors.toSet()));
     for (Waiting move : moves) {
-      if (!asking.contains(move.channel())) {
+      if (!asking.contains(move.pending())) {
         ask(move, term);
       }
     }
@@ -99,14 +104,14 @@ public final class ChannelWarming implements LeaderJob {
 
   /** Does not wait for the hosts, so a hung one delays only the moves that need it. */
   private void ask(Waiting move, long term) {
-    HostSelector selector = HostSelector.parse(move.channel().getWarming().getHosts());
+    HostSelector selector = HostSelector.parse(move.pending().warming().getHosts());
     var _ =
         fleet
             .locateAsync(move.asset(), selector)
             .thenComposeAsync(hosts -> advance(move, selector, hosts, term), thread)
             .whenCompleteAsync(
                 (done, failure) -> {
-                  asking.remove(move.channel());
+                  asking.remove(move.pending());
                   if (failure != null) {
                     log.warn(
                         "cannot warm the hosts of a channel now; trying again: {}",
@@ -114,15 +119,19 @@ public final class ChannelWarming implements LeaderJob {
                   }
                 },
                 thread);
-    asking.add(move.channel());
+    asking.add(move.pending());
   }
 
   private static List<Waiting> waiting(RegistryView view) {
-    return view.channels().warming().stream()
-        .map(channel ->
+    return Stream.concat(
+            view.channels().warming().stream()
+                .map(channel -> new Move(channel.getName(), false, channel.getWarming())),
+            view.context().imageNames().warming().stream()
+                .map(image -> new Move(image.getName(), true, image.getWarming())))
+        .map(move ->
             new Waiting(
-                channel,
-                view.asset(channel.getWarming().getAssetId()).orElseThrow(),
+                move,
+                view.asset(move.warming().getAssetId()).orElseThrow(),
                 view.clusterTimeMillis()))
         .toList();
   }
@@ -132,13 +141,13 @@ public final class ChannelWarming implements LeaderJob {
     if (!leader.holds(term)) {
       return CompletableFuture.completedFuture(hosts);
     }
-    Warming warming = move.channel().getWarming();
+    Warming warming = move.pending().warming();
     List<Host> cold =
         hosts.stream().filter(host -> host.getState() != Host.State.STATE_PRESENT).toList();
     int percent = warming.getPercent() == 0 ? 100 : warming.getPercent();
     boolean warm = (hosts.size() - cold.size()) * 100L >= (long) hosts.size() * percent;
     List<Host> full = cold.stream().filter(Host::getNoRoom).toList();
-    Try begun = tries.get(move.channel());
+    Try begun = tries.get(move.pending());
     if (hosts.isEmpty()) {
       end(move, "no host matches \"" + warming.getHosts() + "\"", term);
     } else if (begun != null && warm) {
@@ -161,7 +170,7 @@ public final class ChannelWarming implements LeaderJob {
             && cold.stream().map(Host::getState).anyMatch(STUCK::contains))) {
 
       tries.put(
-          move.channel(), new Try(move.clockMillis(), begun == null ? 0 : begun.earlier() + 1));
+          move.pending(), new Try(move.clockMillis(), begun == null ? 0 : begun.earlier() + 1));
       // Hosts that have the bytes are told, too, because they may lack ready copies.
       return fleet.prefetchAsync(move.asset(), selector);
     }
@@ -178,13 +187,14 @@ public final class ChannelWarming implements LeaderJob {
 
   /** A rejection means that somebody has moved the channel meanwhile, or that the term is over. */
   private void end(Waiting move, String error, long term) {
-    Warming warming = move.channel().getWarming();
+    Warming warming = move.pending().warming();
     Command.Builder command =
         Command.newBuilder()
             .setOnlyInTerm(term)
             .setEndWarming(
                 EndWarming.newBuilder()
-                    .setName(move.channel().getName())
+                    .setName(move.pending().name())
+                    .setOfImage(move.pending().ofImage())
                     .setAssetId(warming.getAssetId())
                     .setDeadlineMillis(warming.getDeadlineMillis())
                     .setError(Ascii.truncate(error, MAX_ERROR_CHARS, "…")));
@@ -192,8 +202,8 @@ public final class ChannelWarming implements LeaderJob {
         .proposeRawAndWait(CallScope.ofThisNode(), command, registry.deadline())
         .hasRejection()) {
       log.info(
-          "channel {} has stopped waiting for asset {}: {}",
-          move.channel().getName(),
+          "{} has stopped waiting for asset {}: {}",
+          move.pending().name(),
           warming.getAssetId(),
           error.isEmpty() ? "the hosts are warm" : error);
     }

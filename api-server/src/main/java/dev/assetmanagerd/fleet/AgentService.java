@@ -285,7 +285,9 @@ public final class AgentService {
   }
 
   private KnownAsset known(AssetResolver.Found found) {
-    return KnownAsset.newBuilder()
+    KnownAsset.Builder known = KnownAsset.newBuilder();
+    found.standing().ifPresent(known::setStanding);
+    return known
         .setAsset(found.asset())
         .addAllSignatures(found.signatures())
         .putAllMembers(found.memberIds())

@@ -2,10 +2,10 @@ package dev.assetmanagerd.fleet;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.errors.ApiErrors;
-import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.host.prefetch.Prefetcher;
 import dev.assetmanagerd.node.v1.BeginPrefetchRequest;
@@ -76,7 +76,7 @@ public final class FleetPrefetcher {
 
   /** Checks a selector of a request. Blocks if it names agents. */
   public HostSelector selector(String field, String text) {
-    HostSelector selector = parsedSelector(field, text);
+    HostSelector selector = ChannelRequests.hosts(field, text);
     List<String> members = members();
     Set<String> unknown = new TreeSet<>(selector.nodeIds());
     members.forEach(unknown::remove);
@@ -92,14 +92,6 @@ public final class FleetPrefetcher {
               + String.join(", ", members));
     }
     return selector;
-  }
-
-  static HostSelector parsedSelector(String field, String text) {
-    try {
-      return HostSelector.parse(FieldChecks.text(field, text, FieldChecks.MAX_NAME_CHARS));
-    } catch (IllegalArgumentException e) {
-      throw ApiErrors.invalid(field, text, String.valueOf(e.getMessage()));
-    }
   }
 
   /** The chosen agents, also those that have stopped reporting. Blocks. */

@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.ExactAsset;
 import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.asset.ExactFields;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.RpcTable;
@@ -90,7 +91,7 @@ public final class PrefetchService {
   }
 
   private ListAgentsResponse listAgents(ListAgentsRequest request) {
-    var _ = FleetPrefetcher.parsedSelector("hosts", request.getHosts());
+    var _ = ChannelRequests.hosts("hosts", request.getHosts());
     FieldChecks.optionalId("question_id", request.getQuestionId());
     FieldChecks.optionalId("question_vm", request.getQuestionVm());
     return agents.list(request);

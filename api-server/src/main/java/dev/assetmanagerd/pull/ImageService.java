@@ -7,6 +7,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetContentDetector;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.asset.request.AssetSettings;
 import dev.assetmanagerd.build.BuildListService;
@@ -17,7 +18,6 @@ import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.image.ImageContent;
 import dev.assetmanagerd.image.v1.GetPullRequest;
@@ -199,19 +199,18 @@ public record ImageService(
         throw ApiErrors.invalid("warm", "needs a channel");
       }
       var _ =
-          fleet.selector("warm.hosts", ChannelService.warmMove(request.getWarm()).getWarmHosts());
+          fleet.selector("warm.hosts", ChannelRequests.warmMove(request.getWarm()).getWarmHosts());
     }
     if (!request.getChannel().isEmpty()) {
-      FieldChecks.channel("channel", request.getChannel());
-      if (!Caller.current().moves(request.getChannel())) {
-        throw ApiErrors.permissionDenied(
-            "channel: moving a channel needs the role operator, or a scope with that channel");
-      }
+      var _ = ChannelRequests.movedWithAsset(request.getChannel());
     }
     return request;
   }
 
   private void checkMetadata(UploadAssetMetadata metadata) {
+    if (!metadata.getChannel().isEmpty() || metadata.hasWarm()) {
+      throw ApiErrors.invalid("metadata", "has channel or warm; set those of the pull instead");
+    }
     if (metadata.getSizeBytes() != 0
         || !metadata.getBuildId().isEmpty()
         || !metadata.getSourceImage().isEmpty()) {

@@ -145,11 +145,13 @@ public final class ImageTagRefresh implements LeaderJob {
 
   private void refresh(Asset asset, long term) throws IOException {
     String id = asset.getId();
-    // A new asset would lack the signatures, and must not inherit labels that people gave this one.
+    // A new asset would lack the signatures, must not inherit labels that people gave this one,
+    // and must not undo a rollback.
     Optional<ByteString> metadata =
         registry.readLocal(view ->
             view.metadata(id)
-                .filter(json -> view.labelRevision(id) == 0 && view.signatures(id).isEmpty()));
+                .filter(json -> view.labelRevision(id) == 0 && view.signatures(id).isEmpty())
+                .filter(json -> !view.context().imageNames().wasRolledBackTo(asset)));
     if (metadata.isEmpty()
         || ImageReference.parse("source_image", asset.getSourceImage()).isDigest()) {
       return;

@@ -6,11 +6,11 @@ import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.asset.AssetReads;
+import dev.assetmanagerd.asset.ChannelRequests;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -19,9 +19,12 @@ import dev.assetmanagerd.log.v1.Built;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.log.v1.ReleaseImage;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.model.AccessScope;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.transfer.TransferModule;
 import io.grpc.StatusRuntimeException;
@@ -135,6 +138,20 @@ record PullClusterAccess(
             Command.newBuilder()
                 .setTouchAssets(TouchAssets.newBuilder().addAssetIds(asset.getId())));
     Built built = built(asset).build();
+    String name = Standings.imageName(asset);
+    if (!name.isEmpty()
+        && name.equals(request.getMetadata().getLabelsOrDefault(Standings.IMAGE_LABEL, ""))
+        && registry.<Boolean>readLocal(view -> view.has(FormatFeature.IMAGE_NAMES))) {
+      Command.Builder release =
+          Command.newBuilder()
+              .setReleaseImage(
+                  ReleaseImage.newBuilder()
+                      .setName(name)
+                      .setAssetId(asset.getId())
+                      .setWarmMove(built.getWarmMove())
+                      .setPulled(true));
+      unused = registry.proposeInTerm(term, origin == null ? release : release.setOrigin(origin));
+    }
     if (!built.getChannel().isEmpty()) {
       Command.Builder move =
           Command.newBuilder()
@@ -175,6 +192,9 @@ record PullClusterAccess(
                             .setBuildId(old.getBuildId()));
               }
               register.setBuilt(built(asset).setMetadata(companion));
+              if (register.hasArrival()) {
+                register.getArrivalBuilder().setPulled(true);
+              }
             });
     return transfers.receive(scope, metadata.toBuilder().setId(newId).build(), bytes);
   }
@@ -184,7 +204,7 @@ record PullClusterAccess(
     refuseIfRolledBack(asset.getChecksum());
     Built.Builder built = Built.newBuilder().setChannel(request.getChannel());
     if (request.hasWarm()) {
-      return built.setWarmMove(ChannelService.warmMove(request.getWarm()));
+      return built.setWarmMove(ChannelRequests.warmMove(request.getWarm()));
     }
     return isChannelAt(asset.getId()) ? built.clearChannel() : built;
   }

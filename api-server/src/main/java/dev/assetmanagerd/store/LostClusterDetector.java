@@ -10,6 +10,7 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.imagename.v1.ImageNameServiceGrpc;
 import dev.assetmanagerd.label.v1.LabelServiceGrpc;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.registry.RegistryView;
@@ -54,6 +55,7 @@ public final class LostClusterDetector implements ServerInterceptor {
           AssetManagerServiceGrpc.SERVICE_NAME,
           dev.assetmanagerd.api.deploy.v1.AssetManagerServiceGrpc.SERVICE_NAME,
           ChannelServiceGrpc.SERVICE_NAME,
+          ImageNameServiceGrpc.SERVICE_NAME,
           ImageServiceGrpc.SERVICE_NAME,
           LabelServiceGrpc.SERVICE_NAME,
           LeaseServiceGrpc.SERVICE_NAME,

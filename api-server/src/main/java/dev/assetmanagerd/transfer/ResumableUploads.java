@@ -88,6 +88,7 @@ final class ResumableUploads {
     Asset announced = wanted.toBuilder().setChecksum(checksum).build();
     List<ByteString> given = AssetRequestChecks.signatures(metadata);
     signatures.announced(wanted, given);
+    var _ = UploadMoves.command(metadata);
     if (!checksum.isEmpty()) {
       signatures.complete(announced, given);
     }

@@ -1,12 +1,10 @@
 package dev.assetmanagerd.transfer;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
-import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.build.BuilderdUploads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -21,7 +19,6 @@ import io.grpc.Status;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +31,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private final CallScope scope;
   private final UploadChunks chunks;
   private @Nullable Asset wanted;
-  private List<ByteString> signatures = List.of();
+  private UploadAssetMetadata described = UploadAssetMetadata.getDefaultInstance();
   private @Nullable UploadSpool spool;
   private Optional<BuilderdUploads.Upload> result = Optional.empty();
   private QuotaReservation quotaReservation = QuotaReservation.UNLIMITED;
@@ -81,7 +78,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     }
     result = uploads.asResult(metadata);
     wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
-    signatures = AssetRequestChecks.signatures(metadata);
+    described = metadata;
     quotaReservation = uploads.openReservation(scope, wanted);
     spool = uploads.openSpool();
     if (!scope.expectedChecksum().isEmpty()) {
@@ -129,7 +126,7 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
             ? "no digest, because the stream is too short"
             : bytes.sparseDigest());
     result.map(BuilderdUploads.Upload::metadata).ifPresent(scope::registersWith);
-    Asset asset = uploads.publish(scope, wanted, signatures, bytes, quotaReservation);
+    Asset asset = uploads.publish(scope, wanted, described, bytes, quotaReservation);
     result.ifPresent(BuilderdUploads.Upload::stored);
     return UploadAssetResponse.newBuilder().setAsset(asset).build();
   }

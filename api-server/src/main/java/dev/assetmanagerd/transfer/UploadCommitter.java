@@ -5,6 +5,8 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
+import dev.assetmanagerd.api.v1.UploadAssetMetadata;
+import dev.assetmanagerd.asset.Arrivals;
 import dev.assetmanagerd.asset.SignatureSelection;
 import dev.assetmanagerd.asset.request.ActiveStore;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
@@ -17,7 +19,6 @@ import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.SignatureCheck;
 import dev.assetmanagerd.image.ImageContent;
-import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.BlobReserved;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
@@ -231,17 +232,18 @@ public final class UploadCommitter {
    * Blocks until the asset is registered.
    *
    * @param wanted valid, without location and checksum
+   * @param metadata has the signatures and the moves
    * @param bytes complete and verified; the file stays in place
    * @param quotaReservation the quota reservation that the asset uses
    */
   Asset publish(
       CallScope scope,
       Asset wanted,
-      List<ByteString> given,
+      UploadAssetMetadata metadata,
       SpooledFile bytes,
       QuotaReservation quotaReservation)
       throws IOException {
-    return publish(scope, wanted, given, spooled(bytes), "", quotaReservation);
+    return publish(scope, wanted, metadata, spooled(bytes), "", quotaReservation);
   }
 
   /**
@@ -253,7 +255,7 @@ public final class UploadCommitter {
     return publish(
         scope,
         wanted,
-        AssetRequestChecks.signatures(ResumableUploads.metadata(upload)),
+        ResumableUploads.metadata(upload),
         bytes,
         upload.getId(),
         QuotaReservation.UNLIMITED);
@@ -262,7 +264,7 @@ public final class UploadCommitter {
   private Asset publish(
       CallScope scope,
       Asset wanted,
-      List<ByteString> given,
+      UploadAssetMetadata metadata,
       Content bytes,
       String uploadId,
       QuotaReservation quotaReservation)
@@ -278,24 +280,41 @@ public final class UploadCommitter {
       return before.get().getAssetRegistered().getAsset();
     }
     checkId(complete, deadline);
-    settings.check().apply(scope, "type", complete, bytes.inspect());
-    Asset asset = asRepetition(scope, BuildLabels.addTo(complete, registry, deadline), deadline);
+    ImageContent content = bytes.inspect();
+    settings.check().apply(scope, "type", complete, content);
+    Asset asset = asRepetition(BuildLabels.addTo(complete, registry, deadline), deadline);
+    List<ByteString> given = AssetRequestChecks.signatures(metadata);
     signatures.complete(asset, given);
     List<ByteString> toStore = slots.toStore(asset, given, deadline);
+    RegisterAsset.Builder details =
+        UploadMoves.command(metadata)
+            .setUploadId(uploadId)
+            .setQuotaReservationId(quotaReservation.id());
+    Arrivals.of(registry, asset, content, wanted.getId().isEmpty()).ifPresent(details::setArrival);
+    UploadMoves.requireLevel(details);
     Content once = once(bytes);
-    AssetRegistered registered =
+    Asset stored =
         retry(
                 deadline,
-                () -> putAndRegister(scope, asset, toStore, once, uploadId, quotaReservation))
-            .getAssetRegistered();
-    return registered.getAsset();
+                () ->
+                    register(
+                        scope,
+                        Command.newBuilder()
+                            .setRegisterAsset(
+                                put(scope, asset, toStore, once).mergeFrom(details.build())),
+                        quotaReservation))
+            .getAssetRegistered()
+            .getAsset();
+    Arrivals.warnIfUnused(registry, scope, asset, stored);
+    return stored;
   }
 
   /**
    * Turns an upload without an id into a repeated upload of the asset that it equals. A kernel that
-   * was deleted or relabelled since comes last in queries.
+   * was deleted or relabelled since comes last in queries. The command checks both again, but its
+   * work is bounded, so it sees only the latest assets.
    */
-  private Asset asRepetition(CallScope scope, Asset asset, Deadline deadline) {
+  private Asset asRepetition(Asset asset, Deadline deadline) {
     if (!asset.getId().isEmpty()) {
       return asset;
     }
@@ -311,10 +330,6 @@ public final class UploadCommitter {
                       .setId(equal.getId())
                       .setBuildId(equal.getBuildId())
                       .setSourceImage(equal.getSourceImage()));
-          if (repeated.getCreatedAt() != 0) {
-            scope.warn(
-                "a kernel that is uploaded again does not become the newest; for that, give it an id");
-          }
           return repeated.build();
         });
   }
@@ -370,24 +385,6 @@ public final class UploadCommitter {
     throw existing.get().getStatus() == AssetStatus.ASSET_STATUS_DELETING
         ? ApiErrors.failedPrecondition("id: asset " + id + " is being deleted")
         : ApiErrors.alreadyExists("id: asset " + id + " exists with other content");
-  }
-
-  private Outcome putAndRegister(
-      CallScope scope,
-      Asset asset,
-      List<ByteString> toStore,
-      Content bytes,
-      String uploadId,
-      QuotaReservation quotaReservation)
-      throws IOException {
-    return register(
-        scope,
-        Command.newBuilder()
-            .setRegisterAsset(
-                put(scope, asset, toStore, bytes)
-                    .setUploadId(uploadId)
-                    .setQuotaReservationId(quotaReservation.id())),
-        quotaReservation);
   }
 
   /** Stores the bytes under a reservation, and returns the command that registers them. */

@@ -1,8 +1,9 @@
 package dev.assetmanagerd.transfer;
 
-import com.google.protobuf.ByteString;
+import com.google.common.collect.Streams;
 import com.google.protobuf.BytesValue;
 import com.google.protobuf.Message;
+import com.google.protobuf.StringValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
@@ -21,7 +22,6 @@ import dev.assetmanagerd.storage.blob.UploadSpool;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -86,6 +86,7 @@ public final class Uploads implements AutoCloseable {
   Asset validate(UploadAssetMetadata metadata) {
     Asset wanted = AssetRequestChecks.upload(metadata, settings);
     signatures.announced(wanted, AssetRequestChecks.signatures(metadata));
+    var _ = UploadMoves.command(metadata);
     return wanted;
   }
 
@@ -111,7 +112,7 @@ public final class Uploads implements AutoCloseable {
   Asset publish(
       CallScope scope,
       Asset wanted,
-      List<ByteString> given,
+      UploadAssetMetadata metadata,
       SpooledFile bytes,
       QuotaReservation quotaReservation)
       throws IOException {
@@ -121,9 +122,14 @@ public final class Uploads implements AutoCloseable {
             .setChecksum(bytes.digest().hex())
             .build();
     scope.asksFor(
-        Stream.<Message>concat(Stream.of(complete), given.stream().map(BytesValue::of))
+        Streams.<Message>concat(
+                Stream.of(complete),
+                AssetRequestChecks.signatures(metadata).stream().map(BytesValue::of),
+                Stream.of(metadata.getChannel())
+                    .filter(channel -> !channel.isEmpty())
+                    .map(StringValue::of))
             .toArray(Message[]::new));
-    return publisher.publish(scope, wanted, given, bytes, quotaReservation);
+    return publisher.publish(scope, wanted, metadata, bytes, quotaReservation);
   }
 
   /** Number of running uploads. */

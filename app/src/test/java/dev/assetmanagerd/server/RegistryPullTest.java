@@ -423,11 +423,11 @@ class RegistryPullTest extends PullFixture {
     assertThat(query(image)).contains("completed");
     String moved = sha256(web.image("moving", "amd64", new TestLayer().files("new").bytes()));
 
-    assertThat(run(0, "build rebuild -o json " + image))
+    assertThat(run(0, "image rebuild -o json " + image))
         .contains(moved, "\"team\"", "\"image_repository\"", web.host() + "/moving\"");
 
     web.image("moving", "s390x", new TestLayer().files("foreign").bytes());
-    assertThat(run(5, "build rebuild " + image)).contains("made for linux/s390x");
+    assertThat(run(5, "image rebuild " + image)).contains("made for linux/s390x");
     assertThat(query(image)).contains(moved).doesNotContain("failed");
   }
 

@@ -8,6 +8,7 @@ import dev.assetmanagerd.cli.asset.AssetCommands;
 import dev.assetmanagerd.cli.asset.BuildCommands;
 import dev.assetmanagerd.cli.asset.ChannelCommands;
 import dev.assetmanagerd.cli.asset.GarbageCommand;
+import dev.assetmanagerd.cli.asset.ImageCommands;
 import dev.assetmanagerd.cli.asset.OpenUploadCommands;
 import dev.assetmanagerd.cli.asset.QuotaCommands;
 import dev.assetmanagerd.cli.asset.RetentionCommands;
@@ -48,6 +49,7 @@ public final class CliCommands {
           .put("asset", AssetCommands.class)
           .put("vm", VmCommands.class)
           .put("set", SetCommands.class)
+          .put("image", ImageCommands.class)
           .put("channel", ChannelCommands.class)
           .put("host", AgentCommands.class)
           .put("lease", LeaseCommands.class)

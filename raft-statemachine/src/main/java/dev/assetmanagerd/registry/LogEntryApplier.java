@@ -143,7 +143,7 @@ final class LogEntryApplier {
             outcome,
             requireNonNull(RegistryFeatures.typeOf(command)).eventOf(command, outcome));
       }
-      changes.endCommand(command, index, entry.getWallTimeMillis());
+      changes.endCommand(command, tx.standings(), index, entry.getWallTimeMillis());
       outcomes.add(outcome);
       beginEpoch(entry); // the command may have raised the level
     }

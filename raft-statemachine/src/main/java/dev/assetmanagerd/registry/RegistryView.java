@@ -54,6 +54,7 @@ import dev.assetmanagerd.registry.table.lease.LeaseQueries;
 import dev.assetmanagerd.registry.table.quota.QuotaRows;
 import dev.assetmanagerd.registry.table.search.AssetListing;
 import dev.assetmanagerd.registry.table.search.ConsoleQueries;
+import dev.assetmanagerd.registry.table.search.QueryResults;
 import dev.assetmanagerd.registry.table.vm.HostVmPermissions;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
@@ -337,9 +338,13 @@ public final class RegistryView {
     return list(query, /* withoutSaves= */ false);
   }
 
-  /** Like {@link #list(AssetQuery)}, without the assets of scopes that the query does not name. */
+  /** The answer of QueryAssets to a caller on any host. */
   public AssetPage found(AssetQuery query) {
-    return new AssetListing(open(), visibility, /* withoutSaves= */ false).found(query);
+    return results().page(query, "");
+  }
+
+  public QueryResults results() {
+    return new QueryResults(context(), visibility);
   }
 
   public AssetPage list(AssetQuery query, boolean withoutSaves) {
@@ -487,6 +492,7 @@ public final class RegistryView {
         || uploads().any()
         || deleted().firstEnd().isPresent()
         || !channels().warming().isEmpty()
+        || !context().imageNames().warming().isEmpty()
         || (has(FormatFeature.QUOTAS) && new QuotaRows(sql).anyReserved())
         || blobs().hasDeadlines();
   }

@@ -82,7 +82,11 @@ final class GrownRegistry implements AutoCloseable {
   private void addImagesAndLeases(String round) {
     String image = "image-" + round;
     for (String id : List.of(image, "deleted-image-" + round)) {
-      accept(Commands.register(asset(id, AssetType.ASSET_TYPE_ROOTFS, id).build()));
+      accept(
+          Commands.register(
+              asset(id, AssetType.ASSET_TYPE_ROOTFS, id)
+                  .putLabels("docker_image", "app:latest")
+                  .build()));
     }
     accept("mark_deleting {asset_ids: 'deleted-image-#' undelete_millis: 86400000}", round);
     accept("move_channel {name: 'channel/#' asset_id: 'image-#'}", round);

@@ -197,6 +197,10 @@ final class HistoryRunner implements AutoCloseable {
             .toList(),
         model.channels.texts());
     equal(
+        "image names",
+        view.context().imageNames().page("", 1000).stream().map(Summaries::image).toList(),
+        model.names.texts());
+    equal(
         "deleted assets",
         view.deleted().page(Long.MAX_VALUE, 1000).stream()
             .map(d -> d.getNumber() + " " + d.getAsset().getId() + " " + d.getExpiresInSeconds())

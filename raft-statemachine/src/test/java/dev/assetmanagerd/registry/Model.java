@@ -31,6 +31,7 @@ final class Model {
   final ModelQuotas quotas = new ModelQuotas(this);
   final ModelRetention retention = new ModelRetention(this);
   final ModelChannels channels = new ModelChannels(this);
+  final ModelNames names = new ModelNames(this);
   final ModelLabels labels = new ModelLabels(this);
   final ModelDeleted deleted = new ModelDeleted(this);
   final ModelSets sets = new ModelSets(this);
@@ -181,7 +182,13 @@ final class Model {
       case MOVE_CHANNEL -> channels.move(command.getMoveChannel(), command.getOrigin().getCaller());
       case ROLL_BACK_CHANNEL ->
           channels.rollBack(command.getRollBackChannel(), command.getOrigin().getCaller());
-      case END_WARMING -> channels.end(command.getEndWarming());
+      case END_WARMING ->
+          command.getEndWarming().getOfImage()
+              ? names.end(command.getEndWarming())
+              : channels.end(command.getEndWarming());
+      case RELEASE_IMAGE -> names.release(command.getReleaseImage());
+      case ROLL_BACK_IMAGE -> names.rollBack(command.getRollBackImage());
+      case RECORD_ARCHITECTURE -> names.record(command.getRecordArchitecture());
       case DELETE_CHANNEL -> channels.delete(command.getDeleteChannel().getName());
       case CHANGE_LABELS -> labels.change(command.getChangeLabels());
       case UNDELETE_ASSET -> deleted.undelete(command.getUndeleteAsset());

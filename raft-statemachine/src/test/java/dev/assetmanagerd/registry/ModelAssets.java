@@ -133,6 +133,7 @@ final class ModelAssets {
     }
     boolean signed = signatures.putAll(wanted.getId(), carried);
     Asset.Builder now = existing(wanted.getId());
+    boolean released = model.names.arrive(now, command, holder != null);
     if (now.getStatus() == AVAILABLE) {
       use(wanted.getId());
       model.builds.made(now);
@@ -140,7 +141,8 @@ final class ModelAssets {
     // Registering again returns the registry's count of leases.
     return "registered "
         + text(wanted.getId())
-        + (holder == null ? "" : signed ? " existed and signed" : " existed");
+        + (holder == null ? "" : signed ? " existed and signed" : " existed")
+        + (released ? " and released" : "");
   }
 
   private @Nullable String taken(Asset wanted, Asset.Builder holder, boolean upload) {
@@ -281,6 +283,7 @@ final class ModelAssets {
       if (kept) {
         model.deleted.add(asset.build(), window);
       }
+      model.names.remove(asset, command.getReason() == MarkDeleting.Reason.REASON_GARBAGE);
       asset.setStatus(DELETING);
       marked.add(text(id));
       if (kept) {
@@ -327,6 +330,7 @@ final class ModelAssets {
         && (holding > 0
             || model.channels.keeps(id, true)
             || model.vms.keeps(id)
+            || model.names.keeps(asset)
             || model.retention.keeps(asset, command))) {
       return "WHY_KEPT 0";
     }

@@ -70,6 +70,7 @@ final class ModelAudit {
               TOUCH_ASSETS,
               RECORD_DIRECTORIES,
               RECORD_DIGEST,
+              RECORD_ARCHITECTURE,
               RECORD_REFUSAL,
               PROMISE_LEASE,
               RESERVE_BLOB,

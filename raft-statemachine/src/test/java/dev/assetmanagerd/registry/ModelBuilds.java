@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.AdvanceBuild;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RequestBuild;
+import dev.assetmanagerd.model.AssetCursor;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -77,9 +78,9 @@ final class ModelBuilds {
                     ? !ModelSets.isFile(asset)
                     : c.getTypeValue() == asset.getTypeValue())
             .filter(asset -> carries(asset, c.getSelectorMap()))
-            .max(
-                Comparator.comparingLong(Asset.Builder::getCreatedAt)
-                    .thenComparing(Asset.Builder::getId))
+            .filter(
+                asset -> model.names.offers(c.getSelectorCount() == 1 ? c.getImage() : "", asset))
+            .max(Comparator.comparing(model.names::order, AssetCursor.OLDEST_FIRST))
             .orElse(null);
     if (found != null && !c.getRebuild()) {
       return "asset " + found.getId();
@@ -118,6 +119,7 @@ final class ModelBuilds {
     return build.state != State.COMPLETED
         || (available(build.asset)
             && model.labels.revision(build.asset) == 0
+            && model.names.offers(build.image, model.assets.existing(build.asset))
             && model.assets.byId.get(build.asset).getCreatedAt() <= build.completedAt);
   }
 

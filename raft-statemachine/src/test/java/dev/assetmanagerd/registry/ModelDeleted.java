@@ -29,6 +29,7 @@ final class ModelDeleted {
       List<ByteString> signatures,
       List<SetMember> members,
       @Nullable SnapshotRecord snapshot,
+      ModelNames.@Nullable Place place,
       long until) {}
 
   final TreeMap<Long, Entry> entries = new TreeMap<>();
@@ -52,6 +53,7 @@ final class ModelDeleted {
             List.copyOf(model.assets.signatures.get(id)),
             model.sets.of(id),
             model.vms.records.get(asset.getId()),
+            model.names.places.get(id),
             model.after(millis)));
   }
 
@@ -122,6 +124,7 @@ final class ModelDeleted {
     Asset.Builder back = asset.toBuilder();
     model.assets.byId.put(id, back);
     model.assets.use(id);
+    model.names.add(back, entry.place());
     model.assets.signatures.putAll(id, entry.signatures());
     model.labels.revisions.put(id, entry.revision());
     model.quotas.owners.put(id, entry.owner());

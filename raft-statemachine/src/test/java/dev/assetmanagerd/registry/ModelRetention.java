@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.RecordDirectories;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.retention.v1.RetentionRule;
 import java.util.HashMap;
 import java.util.List;
@@ -98,9 +99,13 @@ final class ModelRetention {
                 && other.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
                 && selects(rule, other)
                 && group.apply(other).equals(group.apply(asset))
-                && (other.getCreatedAt() == asset.getCreatedAt()
-                    ? other.getId().compareTo(asset.getId()) > 0
-                    : other.getCreatedAt() > asset.getCreatedAt()))
+                && !model.names.place(other).held()
+                && (!rule.equals(KERNELS)
+                    || !group.apply(asset).isEmpty()
+                    || model.names.place(other).arch().equals(model.names.place(asset).arch()))
+                && AssetCursor.OLDEST_FIRST.compare(
+                        model.names.order(other), model.names.order(asset))
+                    > 0)
         .count();
   }
 

@@ -27,6 +27,7 @@ import dev.assetmanagerd.log.v1.OpenSession;
 import dev.assetmanagerd.log.v1.OpenUpload;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.PromiseLease;
+import dev.assetmanagerd.log.v1.RecordArchitecture;
 import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
@@ -122,6 +123,10 @@ final class RandomCommands {
     often(2, rollouts::endWarming);
     often(3, rollouts::rollBack);
     often(1, rollouts::deleteChannel);
+    often(5, () -> rollouts.releaseImage(image(random.nextInt(BUILDS))));
+    often(3, () -> rollouts.rollBackImage(image(random.nextInt(BUILDS))));
+    often(2, rollouts::endImageWarming);
+    often(1, this::recordArchitecture);
     often(5, rollouts::changeLabels);
     often(5, rollouts::undelete);
     often(2, rollouts::purge);
@@ -181,6 +186,9 @@ final class RandomCommands {
     }
     if (random.nextInt(4) == 0) {
       register.setQuotaReservationId(quotas.reservationId());
+    }
+    if (random.nextInt(4) > 0) {
+      register.getArrivalBuilder().setArch(arch());
     }
     return Command.newBuilder()
         .setOrigin(Origin.newBuilder().setCaller(quotas.caller()))
@@ -604,6 +612,20 @@ final class RandomCommands {
 
   private String buildId() {
     return "build-" + random.nextInt(3);
+  }
+
+  private String arch() {
+    return random.nextInt(4) == 0 ? "arm64" : "amd64";
+  }
+
+  private Command.Builder recordArchitecture() {
+    Asset.Builder asset = asset(random.nextInt(ASSETS), random.nextInt(CONTENTS));
+    return Command.newBuilder()
+        .setRecordArchitecture(
+            RecordArchitecture.newBuilder()
+                .setAssetId(asset.getId())
+                .setChecksum(asset.getChecksum())
+                .setArch(arch()));
   }
 
   private static String image(int number) {

@@ -10,8 +10,10 @@ import dev.assetmanagerd.log.v1.DeleteChannel;
 import dev.assetmanagerd.log.v1.EndWarming;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
+import dev.assetmanagerd.log.v1.ReleaseImage;
 import dev.assetmanagerd.log.v1.RemoveSignatures;
 import dev.assetmanagerd.log.v1.RollBackChannel;
+import dev.assetmanagerd.log.v1.RollBackImage;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +21,7 @@ import java.util.Random;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/** Random commands about channels, labels, signatures and deleted assets. */
+/** Random commands about channels, image names, labels, signatures and deleted assets. */
 final class RandomRollouts {
   private final Random random;
   private final Supplier<String> assetId;
@@ -29,6 +31,9 @@ final class RandomRollouts {
 
   /** The last move that was to wait, which the next end most often means. */
   private MoveChannel warming = MoveChannel.getDefaultInstance();
+
+  /** The same for image names. */
+  private ReleaseImage release = ReleaseImage.getDefaultInstance();
 
   RandomRollouts(Random random, Supplier<String> assetId) {
     this.random = random;
@@ -93,6 +98,33 @@ final class RandomRollouts {
       back.setExpectedRevision(random.nextInt(4));
     }
     return Command.newBuilder().setRollBackChannel(back);
+  }
+
+  Command.Builder releaseImage(String name) {
+    ReleaseImage.Builder next =
+        ReleaseImage.newBuilder().setName(name).setAssetId(assetId.get()).setNote(note());
+    if (random.nextInt(3) == 0) {
+      next.getWarmMoveBuilder().setWarmMillis(Long.MAX_VALUE);
+      release = next.build();
+    }
+    return Command.newBuilder().setReleaseImage(next);
+  }
+
+  Command.Builder rollBackImage(String name) {
+    return Command.newBuilder()
+        .setRollBackImage(
+            RollBackImage.newBuilder()
+                .setName(name)
+                .setToAssetId(random.nextInt(4) == 0 ? assetId.get() : ""));
+  }
+
+  Command.Builder endImageWarming() {
+    Command.Builder end = endWarming();
+    end.getEndWarmingBuilder()
+        .setOfImage(true)
+        .setName(release.getName())
+        .setAssetId(release.getAssetId());
+    return end;
   }
 
   Command.Builder deleteChannel() {

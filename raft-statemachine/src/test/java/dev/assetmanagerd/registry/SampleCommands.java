@@ -96,6 +96,10 @@ final class SampleCommands {
         "end_warming {name: 'channel/last' asset_id: 'image' deadline_millis: %d}"
             .formatted(Long.MAX_VALUE));
     add("", "delete_channel {name: 'channel/last'}");
+    add("", "release_image {name: 'app:latest' asset_id: 'image-last'}");
+    add("of an asset without a name", "release_image {name: 'app:latest' asset_id: 'image'}");
+    add("", "roll_back_image {name: 'app:latest'}");
+    add("", "record_architecture {asset_id: 'image' checksum: 'none' arch: 'amd64'}");
     add("", GrownRegistry.requestBuild("new"));
     add(
         "",

@@ -150,9 +150,11 @@ final class SampleReads {
         switch (type) {
           case "String" -> texts(read, parameter.getName());
           case "Collection", "List", "Set" ->
-              texts(read, parameter.getName().replaceFirst("s$", "")).stream()
-                  .map(text -> type.equals("Set") ? Set.of(text) : List.of(text))
-                  .toList();
+              parameter.getName().equals("assets")
+                  ? List.of(view.assets(ids()))
+                  : texts(read, parameter.getName().replaceFirst("s$", "")).stream()
+                      .map(text -> type.equals("Set") ? Set.of(text) : List.of(text))
+                      .toList();
           case "int", "long" -> numbers(read, parameter.getName());
           case "boolean" -> List.of(false, true);
           default -> objects(type, parameter.getName());
@@ -187,7 +189,9 @@ final class SampleReads {
               "deleted-last",
               "reused",
               "often-erased",
-              "channel/last");
+              "channel/last",
+              "app:latest");
+      case "arch" -> List.of("", "amd64");
       case "uid" -> List.of(registry.uid("running-last"), registry.uid("reused"));
       case "reference" -> List.of("channel/last");
       case "key", "buildKey" -> List.of("key-last", checksum("last"));
@@ -271,14 +275,17 @@ final class SampleReads {
       case "SearchAssetsRequest" -> List.of(SearchAssetsRequest.getDefaultInstance());
       case "AuditQuery" -> List.of(new AuditQuery(null, null, null, null, null, null, PAGE));
       case "AssetQuery" ->
-          Stream.of(Map.<String, String>of(), Map.of("team", "a"))
-              .map(labels ->
-                  new AssetQuery(
-                      AssetType.ASSET_TYPE_UNSPECIFIED,
-                      AssetStatus.ASSET_STATUS_UNSPECIFIED,
-                      labels,
-                      null,
-                      PAGE))
+          Stream.concat(
+                  Stream.of(Map.<String, String>of(), Map.of("team", "a"))
+                      .map(labels ->
+                          new AssetQuery(
+                              AssetType.ASSET_TYPE_UNSPECIFIED,
+                              AssetStatus.ASSET_STATUS_UNSPECIFIED,
+                              labels,
+                              null,
+                              PAGE)),
+                  Stream.of(Map.<String, String>of(), Map.of("docker_image", "app:latest"))
+                      .map(AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS).limit(PAGE)::labelled))
               .toList();
       case "LeaseQuery" ->
           List.of(

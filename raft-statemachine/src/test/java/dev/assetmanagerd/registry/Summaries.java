@@ -5,6 +5,7 @@ import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.channel.v1.Warming;
+import dev.assetmanagerd.imagename.v1.ImageName;
 import dev.assetmanagerd.importer.v1.ImportResult;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.lease.v1.Session;
@@ -43,7 +44,8 @@ final class Summaries {
           "registered "
               + asset(o.getAssetRegistered().getAsset())
               + (o.getAssetRegistered().getExisted() ? " existed" : "")
-              + (o.getAssetRegistered().getSigned() ? " and signed" : "");
+              + (o.getAssetRegistered().getSigned() ? " and signed" : "")
+              + (o.getAssetRegistered().getReleased() ? " and released" : "");
       case LEASE_GRANTED ->
           "granted "
               + o.getLeaseGranted().getLeaseId()
@@ -160,6 +162,8 @@ final class Summaries {
       case QUOTA_RELEASED -> "room released";
       case MEMBER_NOTED -> "member noted " + o.getMemberNoted().getAdded();
       case CHANNEL_CHANGED -> "channel " + channel(o.getChannelChanged().getChannel());
+      case IMAGE_NAME_CHANGED -> image(o.getImageNameChanged().getName());
+      case ARCHITECTURE_RECORDED -> "architecture recorded";
       case CHANNEL_DELETED -> "channel deleted";
       case LABELS_CHANGED -> "labels " + o.getLabelsChanged().getRevisionsList();
       case ASSET_UNDELETED -> "undeleted " + asset(o.getAssetUndeleted().getAsset());
@@ -175,6 +179,18 @@ final class Summaries {
 
   private static String result(ImportResult result) {
     return result.getVerdict() + " " + result.getReason();
+  }
+
+  static String image(ImageName name) {
+    return image(
+        name.getName(),
+        name.getAssetId(),
+        name.getWarming().getAssetId(),
+        !name.getWarming().getError().isEmpty());
+  }
+
+  static String image(String name, String current, String next, boolean givenUp) {
+    return "image %s at %s next %s given up=%b".formatted(name, current, next, givenUp);
   }
 
   static String channel(Channel channel) {

@@ -86,6 +86,7 @@ class WorkPerOperationTest {
           entry(
               "RecoveryRecordRows.stillNaming",
               "checks each VM that had a template's file, when that is deleted"),
+          entry("QueryResults.newest", "sorts the assets of a retention rule, outside of apply"),
           entry("RegistryView.backups", BACKUPS),
           entry("RegistryView.collectable", SEARCH),
           entry("RegistryView.equalTo", SAME_BYTES),

@@ -233,6 +233,7 @@ public record ClusterAssetResolver(
             .map(member -> found(member, List.of()))
             .toList(),
         known.getSnapshot(),
+        known.hasStanding() ? Optional.of(known.getStanding()) : Optional.empty(),
         Optional.empty());
   }
 

@@ -8,7 +8,6 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.Deadlines;
@@ -21,6 +20,7 @@ import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.set.v1.Variant;
 import dev.assetmanagerd.text.DurationText;
 import io.grpc.Context;
@@ -28,7 +28,6 @@ import io.grpc.Deadline;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -38,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Answers from the {@link OfflineCatalog} when the cluster does not answer. Thread-safe. */
@@ -371,30 +371,51 @@ public final class OfflineAnswers {
   }
 
   /**
-   * The id of the kernel that the cluster puts first in its answer to a query. A kernel that this
-   * host has never used is assumed to match.
+   * The id of the asset that a channel puts first in the cluster's answer to a query. An asset that
+   * this host has never used is assumed to match, unless it is known not to.
    */
-  public Optional<String> chosenKernel(AssetQuery query) {
-    return Optional.of(catalog.target(ChannelRules.CHOSEN_KERNEL))
-        .filter(id -> !id.isEmpty() && query.type() == AssetType.ASSET_TYPE_KERNEL)
-        .filter(id -> catalog.find(id).map(known -> query.matches(known.getAsset())).orElse(true));
+  private Optional<String> chosen(AssetQuery query, String arch, NewestAssets newest) {
+    return ChannelRules.choosingFor(query)
+        .map(catalog::target)
+        .filter(id -> !id.isEmpty())
+        .filter(id ->
+            catalog
+                .find(id)
+                .map(known -> new NewestAssets.Ranked(known.getAsset(), known.getStanding()))
+                .or(() -> newest.find(id))
+                .map(chosen ->
+                    query.matches(chosen.asset())
+                        && Standings.fits(chosen.asset(), chosen.standing(), arch))
+                .orElse(true));
+  }
+
+  /** Whether the cluster would put another asset first. */
+  public boolean isOutdated(AssetQuery query, String arch, Asset first, NewestAssets newest) {
+    return chosen(query, arch, newest)
+        .map(id -> !id.equals(first.getId()))
+        .orElseGet(() ->
+            newest.hasNewerMatch(
+                query, arch, new NewestAssets.Ranked(first, catalog.standing(first))));
   }
 
   /** The matching assets that this host has. Never none, because the cluster may have one. */
-  public QueryAssetsResponse query(String channel, AssetQuery query, Predicate<Asset> visible) {
-    String chosen = chosenKernel(query).orElse("");
+  public QueryAssetsResponse query(
+      String channel, AssetQuery query, String arch, Predicate<Asset> visible) {
+    Stream<Asset> chosen =
+        ChannelRules.choosingFor(query).flatMap(catalog::find).stream()
+            .filter(known -> Standings.fits(known.getAsset(), known.getStanding(), arch))
+            .map(KnownAsset::getAsset)
+            .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE);
     List<Asset> found =
-        (channel.isEmpty() ? catalog.list(query) : List.of(asset(channel).getAsset()))
-            .stream()
-                .filter(asset ->
-                    (channel.isEmpty() && !asset.getId().equals(chosen))
-                        ? query.finds(asset)
-                        : query.matches(asset))
-                .filter(visible)
-                .filter(this::isHere)
-                .sorted(Comparator.comparing(asset -> !asset.getId().equals(chosen)))
-                .limit(query.limit())
-                .toList();
+        (channel.isEmpty()
+                ? Stream.concat(chosen, catalog.list(query, arch).stream())
+                : Stream.of(asset(channel).getAsset()))
+            .distinct()
+            .filter(query::matches)
+            .filter(visible)
+            .filter(this::isHere)
+            .limit(query.limit())
+            .toList();
     if (found.isEmpty() || query.after() != null) {
       throw new Unknown("this host has no asset that matches");
     }

@@ -10,16 +10,20 @@ import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.SnapshotRecords;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.host.prepare.ReadyCopyPolicy;
 import dev.assetmanagerd.manifest.SetWithManifest;
+import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.watch.v1.Change;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -229,6 +233,12 @@ public final class OfflineCatalog {
     } else {
       changes.add(change);
       String id = change.getId();
+      KnownAsset known = assets.get(id);
+      if (known != null && isNewStanding(change, known)) {
+        // It stays usable, or an outage right after a rollback would leave no image to start.
+        put(known.toBuilder().setStanding(change.getStanding()).build());
+        return;
+      }
       if ((assets.get(id) != null || !missing.withId(id).isEmpty())
           && !isKnown(change)
           && !stale.contains(id)) {
@@ -237,6 +247,14 @@ public final class OfflineCatalog {
         assets.setsWith(id).forEach(this::markStale);
       }
     }
+  }
+
+  private static boolean isNewStanding(Change change, KnownAsset known) {
+    return change.getAction() == Change.Action.ACTION_CHANGED
+        && change.hasStanding()
+        && known.hasStanding()
+        && !change.getStanding().equals(known.getStanding())
+        && change.getAsset().equals(known.getAsset());
   }
 
   /** Call this when a watch begins: what was learned before may have missed changes. */
@@ -438,15 +456,30 @@ public final class OfflineCatalog {
         : "";
   }
 
-  /** The available assets that match and are not stale, the newest first, as the cluster sorts. */
-  synchronized List<Asset> list(AssetQuery query) {
+  /**
+   * The available assets that the cluster would answer a query with, in its order, without the
+   * stale ones.
+   *
+   * @param arch empty for any
+   */
+  synchronized List<Asset> list(AssetQuery query, String arch) {
     return assets
         .all()
         .map(KnownAsset::getAsset)
         .filter(asset -> !isStale(asset) && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
-        .filter(query::matches)
-        .sorted(NewestAssets.ORDER)
+        .filter(asset -> Standings.answers(query, arch, asset, standing(asset)))
+        .sorted(
+            Comparator.comparing(
+                asset -> Standings.place(asset, standing(asset)),
+                AssetCursor.OLDEST_FIRST.reversed()))
         .toList();
+  }
+
+  synchronized Standing standing(Asset asset) {
+    return lastKnown(asset.getId())
+        .filter(KnownAsset::hasStanding)
+        .map(KnownAsset::getStanding)
+        .orElseGet(() -> Standings.initial(asset));
   }
 
   /** All assets, stale ones too. */

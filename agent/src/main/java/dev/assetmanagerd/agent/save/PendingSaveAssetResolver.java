@@ -115,6 +115,7 @@ public record PendingSaveAssetResolver(
           "",
           List.of(),
           entry.getContent().getInfo(),
+          Optional.empty(),
           Optional.of(this));
     }
   }

@@ -2,6 +2,7 @@ package dev.assetmanagerd.server.node;
 
 import dev.assetmanagerd.asset.AccessTimeTracker;
 import dev.assetmanagerd.asset.AssetContentDetector;
+import dev.assetmanagerd.asset.KernelInspection;
 import dev.assetmanagerd.asset.LabelService;
 import dev.assetmanagerd.asset.SearchService;
 import dev.assetmanagerd.asset.SignatureService;
@@ -18,6 +19,7 @@ import dev.assetmanagerd.call.CancellableBlobReads;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.ChannelService;
 import dev.assetmanagerd.channel.ChannelWarming;
+import dev.assetmanagerd.channel.ImageNameService;
 import dev.assetmanagerd.cluster.peer.NodeConnections;
 import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.BackupOptions;
@@ -166,6 +168,9 @@ record CoreFeatures(
     var contents = new AssetContentDetector(files.local(), settings.check(), inspecting);
     new ChannelService(registry, prefetch.fleet(), files.signatures(), contents)
         .bindTo(node.rpcs());
+    new ImageNameService(registry, prefetch.fleet(), files.signatures(), contents)
+        .bindTo(node.rpcs());
+    KernelInspection.start(node, contents);
     PullRunner pulls =
         node.closeAtStop(
             new PullRunner(

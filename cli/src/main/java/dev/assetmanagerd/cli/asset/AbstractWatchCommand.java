@@ -93,7 +93,7 @@ public abstract class AbstractWatchCommand extends RemoteCommand {
       case CHANNEL ->
           change.getChannel().getCurrent().getAssetId()
               + (change.getChannel().hasWarming()
-                  ? " next: " + ChannelCommands.next(change.getChannel())
+                  ? " next: " + ChannelCommands.next(change.getChannel().getWarming())
                   : "");
       case LABELS ->
           change.getAsset().getName()

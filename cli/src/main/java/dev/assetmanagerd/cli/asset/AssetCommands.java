@@ -21,6 +21,10 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.v1.ImageServiceGrpc;
 import dev.assetmanagerd.image.v1.InspectAssetRequest;
+import dev.assetmanagerd.imagename.v1.ImageName;
+import dev.assetmanagerd.imagename.v1.ImageNameServiceGrpc;
+import dev.assetmanagerd.imagename.v1.ListImageNamesRequest;
+import dev.assetmanagerd.model.Standings;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -88,7 +92,37 @@ public final class AssetCommands {
     return byAsset;
   }
 
-  /** The same, but none if the node is older or does not answer. */
+  /**
+   * Adds the image names that stand for some assets. Adds none if the caller may not read them, or
+   * the cluster has none yet.
+   */
+  static ListMultimap<String, String> withImageNames(
+      ListMultimap<String, String> channels, List<Asset> assets, NodeClient client) {
+    ListMultimap<String, String> byAsset = ArrayListMultimap.create(channels);
+    List<String> names =
+        assets.stream()
+            .map(Standings::imageName)
+            .filter(name -> !name.isEmpty())
+            .distinct()
+            .toList();
+    if (names.isEmpty()) {
+      return byAsset;
+    }
+    try {
+      var request = ListImageNamesRequest.newBuilder().addAllNames(names).build();
+      for (ImageName name :
+          client
+              .read(ImageNameServiceGrpc.getListImageNamesMethod(), request, Duration.ofSeconds(3))
+              .getNamesList()) {
+        byAsset.put(name.getAssetId(), name.getName());
+      }
+    } catch (CallFailedException e) {
+      // The list is useful without them.
+    }
+    return byAsset;
+  }
+
+  /** Like {@link #channels}, but none if the node does not answer. */
   static ListMultimap<String, String> channelsIfKnown(NodeClient client) {
     try {
       return channels(client);

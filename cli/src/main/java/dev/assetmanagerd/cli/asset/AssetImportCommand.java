@@ -31,7 +31,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.UUID;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -99,11 +98,9 @@ final class AssetImportCommand extends AbstractPullCommand {
         wanted.matches("([0-9a-f]{64}){0,2}"),
         "--checksum: must have 64 or 128 hexadecimal digits");
     require(!warming.warm || !channel.isEmpty(), "--warm needs --channel");
-    ChannelMove move =
-        channel.isEmpty()
-            ? null
-            : ChannelMove.checked(
-                client, channel, warming, positiveSeconds("--warm-timeout", warming.timeout));
+    UploadMoves moves =
+        UploadMoves.checked(
+            client, channel, "", warming, positiveSeconds("--warm-timeout", warming.timeout));
     try (ImportFileConverter file =
         new ImportFileConverter(temporary, imageName, diskPath, request("").getPlatform())) {
       file.expect(type);
@@ -124,7 +121,7 @@ final class AssetImportCommand extends AbstractPullCommand {
       ImageContent content = file.convert();
       return file.isContainerImage()
           ? importContainer(client, file.path())
-          : importDisk(client, file, content, move);
+          : importDisk(client, file, content, moves);
     }
   }
 
@@ -206,7 +203,7 @@ final class AssetImportCommand extends AbstractPullCommand {
   }
 
   private int importDisk(
-      NodeClient client, ImportFileConverter file, ImageContent content, @Nullable ChannelMove move)
+      NodeClient client, ImportFileConverter file, ImageContent content, UploadMoves moves)
       throws IOException {
     Path disk = file.path();
     require(
@@ -247,16 +244,14 @@ final class AssetImportCommand extends AbstractPullCommand {
     }
     // A repeated upload returns the earlier asset, which is not ours to delete.
     Predicate<String> isNew = channel.isEmpty() ? _ -> false : newIds(client, metadata);
-    UploadAssetResponse stored = upload(client, disk, metadata);
-    if (move != null) {
-      try {
-        move.to(stored.getAsset().getId(), err());
-      } catch (CallFailedException e) {
-        if (isNew.test(stored.getAsset().getId()) && isRefusal(e)) {
-          discard(client, stored.getAsset().getId(), metadata.getId().isEmpty());
-        }
-        throw e;
+    UploadAssetResponse stored = upload(client, disk, moves.addTo(metadata));
+    try {
+      moves.await(stored.getAsset().getId(), err());
+    } catch (CallFailedException e) {
+      if (isNew.test(stored.getAsset().getId()) && isRefusal(e)) {
+        discard(client, stored.getAsset().getId(), metadata.getId().isEmpty());
       }
+      throw e;
     }
     return print(stored, AssetTable.of(List.of(stored.getAsset())));
   }

@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
     name = "build",
     mixinStandardHelpOptions = true,
     description = "Shows automatic builds and pulls, and builds images again.",
-    subcommands = {BuildCommands.ListCommand.class, RebuildCommand.class})
+    subcommands = {BuildCommands.ListCommand.class})
 public final class BuildCommands {
   @Command(
       name = "list",

@@ -69,15 +69,14 @@ public final class ChannelCommands {
           move.getNote().getReason(),
           channel.getKeep(),
           channel.hasWarmHosts() ? hosts(channel.getWarmHosts()) : "",
-          next(channel));
+          next(channel.getWarming()));
     }
     return table;
   }
 
   /** The move that a channel waits for; empty if there is none. */
-  static String next(Channel channel) {
-    Warming warming = channel.getWarming();
-    if (!channel.hasWarming()) {
+  static String next(Warming warming) {
+    if (warming.getAssetId().isEmpty()) {
       return "";
     }
     if (!warming.getError().isEmpty()) {
@@ -91,7 +90,7 @@ public final class ChannelCommands {
     return selector.isBlank() ? "all hosts" : selector;
   }
 
-  private static String who(Note note) {
+  static String who(Note note) {
     return note.getMovedBy().isEmpty()
         ? note.getCaller()
         : note.getMovedBy() + " (" + note.getCaller() + ")";
@@ -105,18 +104,7 @@ public final class ChannelCommands {
 
   /** Options of both kinds of moves. */
   static final class MoveOptions {
-    @Option(
-        names = "--reason",
-        paramLabel = "TEXT",
-        description = "The reason to record in the channel's history.")
-    private String reason = "";
-
-    @Option(
-        names = "--by",
-        paramLabel = "WHO",
-        description =
-            "The author to record in the channel's history. Default: the name of the user.")
-    private String movedBy = System.getProperty("user.name", "");
+    @Mixin private NoteOptions history = new NoteOptions();
 
     @Option(
         names = "--if-revision",
@@ -126,7 +114,7 @@ public final class ChannelCommands {
     private @Nullable Long expected;
 
     Note note() {
-      return Note.newBuilder().setMovedBy(movedBy).setReason(reason).build();
+      return history.note();
     }
   }
 

@@ -92,7 +92,11 @@ final class GetCommand extends RemoteCommand {
     if (SetWithManifest.isSet(asset)) {
       parts.put("Files", () -> files(client, asset));
     }
-    parts.put("Channels", () -> AssetCommands.channels(client).get(asset.getId()));
+    parts.put(
+        "Channels",
+        () ->
+            AssetCommands.withImageNames(AssetCommands.channels(client), List.of(asset), client)
+                .get(asset.getId()));
     parts.put("Leases", () -> holders(client, asset));
     parts.put("Hosts", () -> hosts(client, asset));
     for (var part : parts.entrySet()) {

@@ -130,6 +130,13 @@ public final class ListCommand extends PagedCommand {
       channels = forPeople() ? AssetCommands.channelsIfKnown(client) : ImmutableListMultimap.of();
     }
     boolean byUse = sort == FindAssetsRequest.Sort.SORT_LAST_USE;
-    return new Page("assets", assets, AssetTable.of(assets, channels, byUse), next);
+    return new Page(
+        "assets",
+        assets,
+        AssetTable.of(
+            assets,
+            forPeople() ? AssetCommands.withImageNames(channels, assets, client) : channels,
+            byUse),
+        next);
   }
 }

@@ -13,6 +13,7 @@ import dev.assetmanagerd.cli.base.TransferProgress;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.client.NodeClient;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.packing.Decompression;
 import io.grpc.Status;
 import java.io.FileInputStream;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -64,13 +66,13 @@ final class UploadCommand extends BulkCommand {
   @Option(
       names = "--channel",
       paramLabel = "CHANNEL",
-      description = "Moves this channel to the asset. If the move fails, the asset stays.")
+      description = "Moves this channel to the asset. If it cannot, no asset is created.")
   private String channel = "";
 
   @ArgGroup(exclusive = false)
   private WarmOptions warming = new WarmOptions();
 
-  private @Nullable ChannelMove move;
+  private @Nullable UploadMoves moves;
 
   @Mixin private TransferProgress.Options progress = new TransferProgress.Options();
 
@@ -133,11 +135,13 @@ final class UploadCommand extends BulkCommand {
     if (dryRun) {
       return preview();
     }
-    if (!channel.isEmpty()) {
-      move =
-          ChannelMove.checked(
-              client, channel, warming, positiveSeconds("--warm-timeout", warming.timeout));
-    }
+    moves =
+        UploadMoves.checked(
+            client,
+            channel,
+            imageName(),
+            warming,
+            positiveSeconds("--warm-timeout", warming.timeout));
     return forEach(client, files, Path::toString, file -> store(client, file));
   }
 
@@ -175,7 +179,8 @@ final class UploadCommand extends BulkCommand {
   }
 
   private void store(NodeClient client, Path regular, String assetName) throws IOException {
-    UploadAssetMetadata.Builder details = metadata().setName(assetName);
+    UploadMoves moves = Objects.requireNonNull(this.moves);
+    UploadAssetMetadata.Builder details = moves.addTo(metadata().setName(assetName));
     UploadSourceFile source =
         UploadSourceFile.read(
             regular, resumable || direct || UploadSourceFile.gainsFromChecksum(regular));
@@ -197,10 +202,8 @@ final class UploadCommand extends BulkCommand {
               .formatted(stored.getChecksum(), source.digest()));
     }
     printAsset(UploadAssetResponse.newBuilder().setAsset(stored).build(), stored, "uploaded");
-    if (move != null) {
-      out().flush();
-      move.to(stored.getId(), err());
-    }
+    out().flush();
+    moves.await(stored.getId(), err());
   }
 
   private Asset upload(
@@ -259,13 +262,19 @@ final class UploadCommand extends BulkCommand {
                 && state == null),
         "--name, --id, --signature and --state need exactly one file");
     require(!isForSeveral() || channel.isEmpty(), "--channel needs exactly one file");
-    require(!warming.warm || !channel.isEmpty(), "--warm needs --channel");
+    require(
+        !warming.warm || !channel.isEmpty() || (!imageName().isEmpty() && !isForSeveral()),
+        "--warm needs --channel, or one root file system with the label docker_image");
     require(!(resumable && direct), "--resumable and --direct exclude each other");
     require(base.isEmpty() || !direct, "--base and --direct exclude each other");
     require(state == null || resumable, "--state needs --resumable");
     require(
         !(hasIdempotencyKey() && (resumable || direct)),
         "--idempotency-key has no effect with --resumable or --direct; use --id");
+  }
+
+  private String imageName() {
+    return Standings.imageName(Asset.newBuilder().setType(asset.type).putAllLabels(asset.labels()));
   }
 
   private Path state(Path regular) {

@@ -9,6 +9,7 @@ import dev.assetmanagerd.client.NodeClient;
 import io.grpc.Status;
 import java.io.PrintWriter;
 import java.time.Duration;
+import java.util.function.Supplier;
 import picocli.CommandLine.Option;
 
 /** Options for warming hosts before a move. */
@@ -17,8 +18,8 @@ final class WarmOptions {
       names = "--warm",
       required = true,
       description =
-          "Moves the channel only after the hosts have fetched the asset, even if this "
-              + "command is interrupted. Agents that join or return later also fetch it.")
+          "Moves the channel or image name only after the hosts have fetched the asset, even if this "
+              + "command is interrupted. For a channel, agents that join or return later also fetch it.")
   boolean warm;
 
   @Option(names = "--hosts", paramLabel = "SELECTOR", description = PrefetchCommands.HOSTS)
@@ -29,8 +30,7 @@ final class WarmOptions {
       paramLabel = "PERCENT",
       converter = OptionConverters.Percents.class,
       description =
-          "Moves the channel once this share of the hosts has the asset, such as 90%%. "
-              + "Default: all.")
+          "Moves once this share of the hosts has the asset, such as 90%%. " + "Default: all.")
   private int percent;
 
   @Option(
@@ -50,12 +50,21 @@ final class WarmOptions {
 
   /** Shows the progress of the hosts until the channel has moved. */
   static Channel awaitMove(NodeClient client, String name, Warming wanted, PrintWriter err) {
+    return awaitMove(
+        client, name, wanted, () -> ChannelCommands.get(client, name).getChannel(), err);
+  }
+
+  /**
+   * @param state reads the present target and the waiting move of the name
+   */
+  static Channel awaitMove(
+      NodeClient client, String name, Warming wanted, Supplier<Channel> state, PrintWriter err) {
     PrefetchProgress progress =
         new PrefetchProgress(client, wanted.getAssetId(), wanted.getHosts(), err);
-    Channel channel = progress.withRetries(() -> ChannelCommands.get(client, name)).getChannel();
+    Channel channel = progress.withRetries(state);
     while (channel.getWarming().equals(wanted)) {
       var _ = progress.next();
-      channel = progress.withRetries(() -> ChannelCommands.get(client, name)).getChannel();
+      channel = progress.withRetries(state);
     }
     if (channel.getWarming().toBuilder().clearError().build().equals(wanted)) {
       throw new CallFailedException(

@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
+import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.GetChannelRequest;
 import dev.assetmanagerd.client.CallFailedException;
@@ -13,6 +14,9 @@ import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.garbage.v1.DeletedAsset;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.ListDeletedAssetsRequest;
+import dev.assetmanagerd.imagename.v1.GetImageNameRequest;
+import dev.assetmanagerd.imagename.v1.GetImageNameResponse;
+import dev.assetmanagerd.imagename.v1.ImageNameServiceGrpc;
 import dev.assetmanagerd.search.v1.FindAssetsRequest;
 import dev.assetmanagerd.search.v1.FindAssetsResponse;
 import dev.assetmanagerd.search.v1.SearchServiceGrpc;
@@ -32,7 +36,8 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /**
  * Lets people choose an asset by its name: {@code name:NAME} in place of any id, or {@code --name
- * NAME}. No id has a colon, so a bare name never stands for an asset.
+ * NAME}. No id has a colon, so a bare name never stands for an asset. Other text with a colon is
+ * the name of a container image.
  */
 public final class AssetNameResolver {
   public static final String OPTION = "--name";
@@ -44,6 +49,7 @@ public final class AssetNameResolver {
       ImmutableSet.of("ASSET-ID", "ID|CHANNEL", ANY, DELETED);
 
   public static final String PREFIX = "name:";
+  private static final String IMAGE_PREFIX = "image:";
   private static final int LISTED_MAX = 20;
   private static final int HINTS_MAX = 5;
 
@@ -97,11 +103,36 @@ public final class AssetNameResolver {
     return others;
   }
 
-  /** Replaces {@code name:NAME} or a short id by the whole id. Other text stays. */
+  /**
+   * Replaces {@code name:NAME}, an image's name or a short id by the whole id. Other text stays.
+   */
   public static String resolve(String typed, NodeClient client, PrintWriter err) {
     return typed.startsWith(PREFIX)
         ? idOf(typed.substring(PREFIX.length()), false, client, err)
-        : ShortIds.whole(typed, client);
+        : isImage(typed) ? currentOf(typed, client) : ShortIds.whole(typed, client);
+  }
+
+  static boolean isImage(String typed) {
+    return typed.contains(":") && !typed.startsWith(PREFIX) && FieldChecks.vmOf(typed).isEmpty();
+  }
+
+  /** Returns the current asset of an image. A name without a tag needs {@code image:} before it. */
+  static String currentOf(String typed, NodeClient client) {
+    String name = typed.startsWith(IMAGE_PREFIX) ? typed.substring(IMAGE_PREFIX.length()) : typed;
+    String id = image(name, client).getName().getAssetId();
+    if (id.isEmpty()) {
+      throw new CallFailedException(
+          Status.Code.NOT_FOUND,
+          "the image \"%s\" has no current asset; \"image history\" says why"
+              .formatted(TextTable.shown(name)));
+    }
+    return id;
+  }
+
+  public static GetImageNameResponse image(String name, NodeClient client) {
+    return client.read(
+        ImageNameServiceGrpc.getGetImageNameMethod(),
+        GetImageNameRequest.newBuilder().setName(name).build());
   }
 
   /** The id of the one asset with this name. If there are several, it prints them and fails. */

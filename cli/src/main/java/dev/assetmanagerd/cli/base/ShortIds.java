@@ -64,7 +64,11 @@ public final class ShortIds {
                           argument.paramLabel().equals(AssetNameResolver.DELETED),
                           client,
                           SafeWriter.err(command.commandLine()))
-                      : whole(id, client);
+                      : asset
+                              && !argument.paramLabel().equals(AssetNameResolver.DELETED)
+                              && AssetNameResolver.isImage(id)
+                          ? AssetNameResolver.currentOf(id, client)
+                          : whole(id, client);
       if (asset || (!free && LABELS.contains(argument.paramLabel()))) {
         Object value = argument.getValue();
         argument.setValue(

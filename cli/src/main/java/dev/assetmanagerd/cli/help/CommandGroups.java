@@ -18,6 +18,7 @@ final class CommandGroups {
               "Images and VMs",
               "vm",
               "asset",
+              "image",
               "channel",
               "set",
               "host",

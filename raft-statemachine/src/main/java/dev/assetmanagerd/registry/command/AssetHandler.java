@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.channel.v1.Note;
+import dev.assetmanagerd.imagename.v1.ImageMove;
 import dev.assetmanagerd.log.v1.AssetRegistered;
 import dev.assetmanagerd.log.v1.AssetsTouched;
 import dev.assetmanagerd.log.v1.AuditedChange;
@@ -18,10 +19,12 @@ import dev.assetmanagerd.log.v1.RecordDigest;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.TouchAssets;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
 import dev.assetmanagerd.registry.table.AssetLastUse;
+import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.KernelDates;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
@@ -51,6 +54,11 @@ record AssetHandler(Transaction tx) {
   /** Skips the intact copies, of which each VM can have one. */
   private static final String LOST_BY_INDEX =
       "SELECT id FROM assets INDEXED BY assets_lost_by_checksum WHERE checksum = ? AND status = {ERROR} AND backend = ? AND size_bytes = ? ORDER BY +id";
+
+  private static final int REPEATED_MAX = 16;
+
+  private static final String SAME_CONTENT =
+      "SELECT id FROM assets INDEXED BY assets_by_content WHERE checksum = ? AND name = ? AND type = ? AND type < 5 ORDER BY created_at DESC, id DESC LIMIT ?";
 
   private static final String TOUCH =
       "UPDATE assets SET last_accessed_at = ?1 WHERE id = ?2 AND status = {AVAILABLE}"
@@ -96,7 +104,38 @@ record AssetHandler(Transaction tx) {
           TABLES);
 
   Outcome register(RegisterAsset command) {
-    return admit(command, true);
+    return admit(command.getArrival().getMayRepeat() ? asRepetition(command) : command, true);
+  }
+
+  /**
+   * Gives an upload the id of the asset that it equals. The node has looked at all assets before,
+   * so the latest ones suffice to find an upload that has overtaken this one.
+   */
+  private RegisterAsset asRepetition(RegisterAsset command) {
+    Asset wanted = command.getAsset();
+    RegisterAsset.Builder repeated = command.toBuilder();
+    if (!AssetRows.exists(tx.sql, wanted.getId())) {
+      tx
+          .sql
+          .texts(
+              SAME_CONTENT,
+              wanted.getChecksum(),
+              wanted.getName(),
+              wanted.getTypeValue(),
+              REPEATED_MAX)
+          .stream()
+          .flatMap(id -> AssetRows.findUnlessDeleting(tx.sql, id).stream())
+          .filter(asset -> asset.getBackend() == wanted.getBackend())
+          .filter(asset -> asset.getLabelsMap().equals(wanted.getLabelsMap()))
+          .findFirst()
+          .ifPresent(equal ->
+              repeated
+                  .getAssetBuilder()
+                  .setId(equal.getId())
+                  .setBuildId(equal.getBuildId())
+                  .setSourceImage(equal.getSourceImage()));
+    }
+    return repeated.build();
   }
 
   /** Registers a set without its files. The caller has checked quotas for the set as a whole. */
@@ -128,6 +167,18 @@ record AssetHandler(Transaction tx) {
     Outcome unfit = channel.isEmpty() ? null : new ChannelHandler(tx).refusal(move.build(), wanted);
     if (unfit != null) {
       return unfit;
+    }
+    if (command.hasArrival()) {
+      Outcome refusal =
+          Optional.ofNullable(ChannelHandler.malformedWarming(move.build()))
+              .or(() ->
+                  command.getArrival().getPulled()
+                      ? new ImageNameHandler(tx).rolledBackFrom(wanted)
+                      : Optional.empty())
+              .orElse(null);
+      if (refusal != null) {
+        return refusal;
+      }
     }
     String uploadId = command.getUploadId();
     if (!uploadId.isEmpty()) {
@@ -168,10 +219,20 @@ record AssetHandler(Transaction tx) {
       tx.digests().put(wanted.getChecksum(), command.getSparseDigest());
       new KernelDates(tx).record(asset);
       PullRows.addMetadata(tx.sql, asset.getId(), command.getBuilt().getMetadata());
+      if (holder.isPresent() && new StandingChanges(tx).arriveAgain(asset, command)) {
+        outcome =
+            outcome.toBuilder()
+                .setAssetRegistered(outcome.getAssetRegistered().toBuilder().setReleased(true))
+                .build();
+      }
       if (!channel.isEmpty()) {
+        boolean uploaded = command.hasArrival() && !command.getArrival().getPulled();
         Note.Builder note =
             Note.newBuilder()
-                .setReason(asset.getType() == AssetType.ASSET_TYPE_SET ? "created" : "pulled");
+                .setReason(
+                    asset.getType() == AssetType.ASSET_TYPE_SET
+                        ? "created"
+                        : uploaded ? "uploaded" : "pulled");
         var _ = new ChannelHandler(tx).move(move.setAssetId(asset.getId()).setNote(note).build());
       }
       completeBuilds(asset);
@@ -247,8 +308,15 @@ record AssetHandler(Transaction tx) {
     if (tooMany != null) {
       return tooMany;
     }
-    Asset asset = AssetFields.stamped(wanted, tx);
+    Optional<Long> earlierDate =
+        command.getArrival().getMayRepeat()
+            ? new KernelDates(tx).behindAllOthers(wanted)
+            : Optional.empty();
+    Asset asset =
+        AssetFields.stamped(
+            wanted.toBuilder().setCreatedAt(earlierDate.orElse(wanted.getCreatedAt())).build(), tx);
     insert(asset);
+    new StandingChanges(tx).arrive(asset, command, earlierDate.isPresent());
     tx.deleted().removeReplacedBy(asset);
     tx.quotas().added(asset, caller);
     return registered(asset, false);
@@ -257,6 +325,7 @@ record AssetHandler(Transaction tx) {
   /** Inserts an imported asset that the caller has already validated. */
   void add(Asset asset) {
     restore(asset, "");
+    new StandingChanges(tx).add(asset, Standings.initial(asset), ImageMove.Cause.CAUSE_IMPORT);
     tx.deleted().removeReplacedBy(asset);
   }
 
@@ -415,7 +484,7 @@ record AssetHandler(Transaction tx) {
     if (!channel.isEmpty()) {
       return AuditEventDefinition.event(registered.getAsset().getId(), channel);
     }
-    return registered.getExisted() && !registered.getSigned()
+    return registered.getExisted() && !registered.getSigned() && !registered.getReleased()
         ? null
         : AuditEventDefinition.event(registered.getAsset().getId());
   }

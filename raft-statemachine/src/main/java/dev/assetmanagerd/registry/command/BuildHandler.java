@@ -17,6 +17,7 @@ import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
+import dev.assetmanagerd.registry.sql.Visibility;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.AssetStatusChecks;
 import dev.assetmanagerd.registry.table.BuildRows;
@@ -24,6 +25,7 @@ import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
 import dev.assetmanagerd.registry.table.TableDefinition;
 import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.search.QueryResults;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Map;
@@ -175,8 +177,9 @@ record BuildHandler(Transaction tx) {
   /** The first asset that matches the query of the command. */
   private Optional<Asset> findable(RequestBuild command) {
     AssetQuery query = AssetQuery.available(command.getType()).labelled(command.getSelectorMap());
-    AssetListing listing = new AssetListing(tx.sql);
-    return (tx.has(FormatFeature.SCOPES) ? listing.found(query) : listing.page(query))
+    return (tx.has(FormatFeature.SCOPES)
+            ? new QueryResults(tx, Visibility.ALL).page(query, "")
+            : new AssetListing(tx.sql).page(query))
         .assets().stream().findFirst();
   }
 
@@ -191,6 +194,10 @@ record BuildHandler(Transaction tx) {
       case STATE_FAILED -> tx.clockMillis() < build.getNotBeforeMillis();
       case STATE_COMPLETED ->
           AssetStatusChecks.isAvailable(tx.sql, build.getAssetId())
+              && tx.imageNames()
+                  .offers(
+                      build.getImage(),
+                      AssetRows.withoutLabels(tx.sql, build.getAssetId()).orElseThrow())
               && (!tx.has(FormatFeature.REBUILD_AFTER_RELABEL) || isAsBuilt(build));
       default -> true;
     };

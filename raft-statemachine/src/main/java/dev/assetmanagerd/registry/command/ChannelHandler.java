@@ -114,7 +114,11 @@ public record ChannelHandler(Transaction tx) {
               command(
                   EndWarming.class,
                   FormatFeature.CHANNELS,
-                  AuditEventDefinition.<EndWarming>noIds().onSuccess(ChannelHandler::event),
+                  AuditEventDefinition.<EndWarming>noIds()
+                      .onSuccess((command, outcome) ->
+                          command.getOfImage()
+                              ? ImageNameHandler.event(command, outcome)
+                              : event(command, outcome)),
                   ChannelHandler::endWarming),
               command(
                   DeleteChannel.class,
@@ -156,16 +160,20 @@ public record ChannelHandler(Transaction tx) {
     if (command.getWarmMillis() == 0) {
       point(channel.clearWarmHosts(), target.get(), note);
     } else {
-      channel.setWarming(
-          Warming.newBuilder()
-              .setAssetId(target.get().getId())
-              .setHosts(command.getWarmHosts())
-              .setPercent(command.getWarmPercent())
-              .setNote(note)
-              .setAskedAt(tx.wallSeconds())
-              .setDeadlineMillis(tx.after(command.getWarmMillis())));
+      channel.setWarming(warming(tx, command, target.get().getId(), note));
     }
     return saved(channel, target.get(), before);
+  }
+
+  static Warming warming(Transaction tx, MoveChannel command, String assetId, Note note) {
+    return Warming.newBuilder()
+        .setAssetId(assetId)
+        .setHosts(command.getWarmHosts())
+        .setPercent(command.getWarmPercent())
+        .setNote(note)
+        .setAskedAt(tx.wallSeconds())
+        .setDeadlineMillis(tx.after(command.getWarmMillis()))
+        .build();
   }
 
   private static Outcome tooMany() {
@@ -196,6 +204,10 @@ public record ChannelHandler(Transaction tx) {
       return Rejections.invalid(
           "keep", "is " + command.getKeep() + "; must be from 0 to " + KEEP_MAX);
     }
+    return malformedWarming(command);
+  }
+
+  static @Nullable Outcome malformedWarming(MoveChannel command) {
     if (command.getWarmPercent() < 0 || command.getWarmPercent() > 99) {
       return Rejections.invalid(
           "warm.percent", "is " + command.getWarmPercent() + "; must be from 1 to 100");
@@ -222,6 +234,7 @@ public record ChannelHandler(Transaction tx) {
 
   private void point(Channel.Builder channel, Asset.Builder target, Note note) {
     channel.clearWarming();
+    new StandingChanges(tx).releaseKernel(target.build());
     if (!target.getId().equals(channel.getCurrent().getAssetId())) {
       channel.setCurrent(
           nextMove(channel, target, note).setPreviousRevision(channel.getCurrent().getRevision()));
@@ -282,6 +295,9 @@ public record ChannelHandler(Transaction tx) {
   }
 
   Outcome endWarming(EndWarming command) {
+    if (command.getOfImage()) {
+      return new ImageNameHandler(tx).endWarming(command);
+    }
     Optional<Channel> before =
         tx.channels()
             .find(command.getName())

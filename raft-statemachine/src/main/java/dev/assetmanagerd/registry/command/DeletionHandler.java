@@ -6,6 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.log.v1.AssetsPurged;
 import dev.assetmanagerd.log.v1.AuditedChange;
 import dev.assetmanagerd.log.v1.DeletionMarked;
@@ -173,6 +174,9 @@ record DeletionHandler(Transaction tx) {
     tx.counters().leasesReleased(holding);
     tx.counters().leasesExpired(asset.getReferenceCount() - holding);
     tx.sql.updateOne(MARK, id);
+    Optional<Standing> standing = tx.standings().find(asset);
+    new StandingChanges(tx)
+        .remove(asset, command.getReason() == MarkDeleting.Reason.REASON_GARBAGE);
     tx.counters()
         .assetMoved(
             asset.getTypeValue(),
@@ -190,7 +194,7 @@ record DeletionHandler(Transaction tx) {
     }
     boolean freed =
         command.getUndeleteMillis() > 0
-            ? keepForUndelete(asset.build(), command) && marked.getKept()
+            ? keepForUndelete(asset.build(), standing, command) && marked.getKept()
             : new BlobRelease(tx).condemnUnlessNeeded(asset);
     if (freed) {
       marked.setBytesFreed(Math.addExact(marked.getBytesFreed(), asset.getSizeBytes()));
@@ -255,8 +259,8 @@ record DeletionHandler(Transaction tx) {
    * Purges a marked asset at once, but keeps its metadata for undeleting. Returns whether its blob
    * will be deleted when the undelete period ends.
    */
-  private boolean keepForUndelete(Asset asset, MarkDeleting command) {
-    new UndeleteHandler(tx).keep(asset, command);
+  private boolean keepForUndelete(Asset asset, Optional<Standing> standing, MarkDeleting command) {
+    new UndeleteHandler(tx).keep(asset, standing, command);
     tx.changes().purging(asset.getId());
     tx.sql.updateOne(PURGE, asset.getId());
     tx.counters()

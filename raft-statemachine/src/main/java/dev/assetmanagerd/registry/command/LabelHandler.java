@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +69,13 @@ public record LabelHandler(Transaction tx) {
   }
 
   Outcome change(ChangeLabels command) {
-    List<Edit> edits = command.getEditsList();
+    return edit(command.getEditsList(), new StandingChanges(tx)::relabel);
+  }
+
+  /**
+   * @param onChange gets each asset before and after its labels have changed
+   */
+  Outcome edit(List<Edit> edits, BiConsumer<Asset, Asset> onChange) {
     if (edits.isEmpty() || edits.stream().map(Edit::getAssetId).distinct().count() < edits.size()) {
       return Rejections.invalid("edits", "must name at least one asset, and none twice");
     }
@@ -103,6 +110,7 @@ public record LabelHandler(Transaction tx) {
         LabelRows.replace(tx.sql, asset.after(), ++revision);
         SearchIndex.update(tx, asset.after().getId());
         tx.changes().relabelled(asset.before());
+        onChange.accept(asset.before(), asset.after());
       }
       if (changed.getRevisionsCount() < edits.size()) {
         changed.addRevisions(revision);

@@ -33,6 +33,7 @@ public final class RegistryFeatures {
           BackupHandler.FEATURE,
           QuotaHandler.FEATURE,
           ChannelHandler.FEATURE,
+          ImageNameHandler.FEATURE,
           LabelHandler.FEATURE,
           SignatureHandler.FEATURE,
           UndeleteHandler.FEATURE,

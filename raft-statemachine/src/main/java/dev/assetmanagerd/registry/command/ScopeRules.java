@@ -45,6 +45,10 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
       case MOVE_CHANNEL -> move(command.getMoveChannel());
       case ROLL_BACK_CHANNEL -> rollBack(command.getRollBackChannel());
       case DELETE_CHANNEL -> channel("name", command.getDeleteChannel().getName());
+      // The caller could upload the asset again to the same effect.
+      case RELEASE_IMAGE ->
+          unless(command.getReleaseImage().getPulled(), "", "releasing an image")
+              .or(() -> asset("asset_id", command.getReleaseImage().getAssetId(), scope::covers));
       case CHANGE_LABELS -> first(command.getChangeLabels().getEditsList(), this::relabel);
       case ADD_SIGNATURE ->
           asset("asset_id", command.getAddSignature().getAssetId(), scope::covers);

@@ -92,7 +92,7 @@ public record SignatureHandler(Transaction tx) {
     if (!add(id, command.getSignature())) {
       return tooMany(id);
     }
-    tx.changes().signaturesChanged(id);
+    tx.changes().detailsChanged(id);
     return ADDED;
   }
 
@@ -155,7 +155,7 @@ public record SignatureHandler(Transaction tx) {
     present.stream()
         .filter(signature -> !command.getSignatureIdsList().contains(id(signature)))
         .forEach(signature -> add(assetId, signature));
-    tx.changes().signaturesChanged(assetId);
+    tx.changes().detailsChanged(assetId);
     return REMOVED;
   }
 

@@ -6,6 +6,8 @@ import static dev.assetmanagerd.registry.table.TableDefinition.table;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.Standing;
+import dev.assetmanagerd.imagename.v1.ImageMove;
 import dev.assetmanagerd.log.v1.AssetUndeleted;
 import dev.assetmanagerd.log.v1.DeletedPurged;
 import dev.assetmanagerd.log.v1.DeletedRecord;
@@ -18,6 +20,7 @@ import dev.assetmanagerd.log.v1.SetMember;
 import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.log.v1.VmRecord;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
@@ -96,7 +99,7 @@ record UndeleteHandler(Transaction tx) {
           TABLES);
 
   /** Records all that is needed to bring back an asset that is about to be purged. */
-  void keep(Asset asset, MarkDeleting command) {
+  void keep(Asset asset, Optional<Standing> standing, MarkDeleting command) {
     DeletedRecord.Builder record =
         new AssetRecoveryMetadata(tx)
             .of(asset)
@@ -105,6 +108,7 @@ record UndeleteHandler(Transaction tx) {
             .setCollected(command.getReason() == MarkDeleting.Reason.REASON_GARBAGE)
             .setCollection(command.getCollection());
 
+    standing.ifPresent(record::setStanding);
     tx.deleted().add(record.build(), tx.after(command.getUndeleteMillis()));
   }
 
@@ -181,6 +185,11 @@ record UndeleteHandler(Transaction tx) {
             .build();
     String id = asset.getId();
     new AssetHandler(tx).restore(asset, record.getOwner());
+    new StandingChanges(tx)
+        .add(
+            asset,
+            record.hasStanding() ? record.getStanding() : Standings.initial(asset),
+            ImageMove.Cause.CAUSE_UNDELETION);
     LabelRows.setRevision(tx.sql, id, record.getLabelRevision());
     tx.digests().put(asset.getChecksum(), record.getSparseDigest());
     PullRows.addMetadata(tx.sql, id, record.getMetadata());

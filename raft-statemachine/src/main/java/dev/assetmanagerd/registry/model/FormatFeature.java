@@ -190,7 +190,11 @@ public enum FormatFeature {
    * answered.
    */
   REBUILDS(13),
-  /** The registry records which asset each container image's name stands for. */
+
+  /**
+   * The registry records the order of kernels and root file systems, which one each image name
+   * stands for, and the architecture of kernels. It decides whether an upload repeats an asset.
+   */
   IMAGE_NAMES(13);
 
   private final int level;

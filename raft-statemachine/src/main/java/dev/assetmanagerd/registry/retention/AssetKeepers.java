@@ -5,6 +5,7 @@ import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.RetentionCheck;
 import dev.assetmanagerd.model.AssetCursor;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.table.AssetLastUse;
@@ -83,6 +84,12 @@ public final class AssetKeepers {
   public Stream<Keeper> atAnyAge(Asset asset) {
     return lazily(
         () -> references(tables, asset),
+        () -> {
+          boolean rolledBack = tables.imageNames().wasRolledBackTo(asset);
+          return rolledBack || tables.imageNames().waitsFor(asset)
+              ? Stream.of(new Keeper.ForImageName(Standings.imageName(asset), rolledBack))
+              : Stream.empty();
+        },
         () ->
             new DirectoryRows(tables)
                 .hosts(asset.getId(), NAMED_MAX).stream().map(Keeper.InDirectory::new),

@@ -8,6 +8,9 @@ import dev.assetmanagerd.retention.v1.RetentionRule;
 public sealed interface Keeper {
   record InChannel(ChannelRows.Holder holder) implements Keeper {}
 
+  /** An image name was rolled back to the asset, or else waits for warm hosts to release it. */
+  record ForImageName(String name, boolean rolledBack) implements Keeper {}
+
   record InSet(String setId) implements Keeper {}
 
   /** The asset is a save that its VM retains. */

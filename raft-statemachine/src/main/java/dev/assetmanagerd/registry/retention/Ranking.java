@@ -3,15 +3,17 @@ package dev.assetmanagerd.registry.retention;
 import com.google.common.base.Suppliers;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.model.AccessScope;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetQuery;
+import dev.assetmanagerd.model.Standings;
+import dev.assetmanagerd.registry.sql.Visibility;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.LabelRows;
-import dev.assetmanagerd.registry.table.search.AssetListing;
+import dev.assetmanagerd.registry.table.search.QueryResults;
 import dev.assetmanagerd.registry.transaction.Tables;
 import dev.assetmanagerd.retention.v1.RetentionRule;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,23 +26,25 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds the newest assets of a rule. An asset whose blob is missing must not displace one that
  * works, the saves of VMs must not displace the images whose labels they share, and the uploads of
- * one scope must not displace those of anybody else.
+ * one scope must not displace those of anybody else. The order is that of queries, so an image that
+ * was rolled back from displaces none, and no kernel displaces one of another architecture.
  *
  * <p>A read searches the registry. The work of a command must not grow with the registry, so it
  * only verifies the assets that a read has found. If some are gone meanwhile, the rule keeps more.
  */
 final class Ranking {
-  private static final Comparator<AssetCursor> OLDEST_FIRST =
-      Comparator.comparingLong(AssetCursor::createdAt).thenComparing(AssetCursor::id);
-
   /**
    * The assets of a rule that compete with each other.
    *
    * @param value of the label {@code per}; empty for the assets without one
    * @param scope the label {@link AccessScope#MARK} and those that it names; empty for no scope
+   * @param arch of the bytes, for a kernel without the label arch under the built-in rule
    */
-  private record Group(RetentionRule rule, String value, Map<String, String> scope) {
-    static Group of(RetentionRule rule, Function<String, Optional<String>> labels) {
+  private record Group(RetentionRule rule, String value, Map<String, String> scope, String arch) {
+    static Group of(
+        RetentionRule rule,
+        Function<String, Optional<String>> labels,
+        Supplier<Standing> standing) {
       Map<String, String> scope = new HashMap<>();
       labels
           .apply(AccessScope.MARK)
@@ -50,7 +54,9 @@ final class Ranking {
               labels.apply(key).ifPresent(value -> scope.put(key, value));
             }
           });
-      return new Group(rule, labels.apply(rule.getPer()).orElse(""), scope);
+      String value = labels.apply(rule.getPer()).orElse("");
+      boolean byBytes = value.isEmpty() && rule.getName().equals(RetentionPolicy.KERNELS.getName());
+      return new Group(rule, value, scope, byBytes ? standing.get().getArch() : "");
     }
   }
 
@@ -70,8 +76,9 @@ final class Ranking {
 
   /** Whether a rule keeps an asset that it selects. */
   boolean keeps(RetentionRule rule, Asset asset) {
+    AssetCursor own = position(asset);
     return newest(rule, asset).stream()
-            .filter(other -> OLDEST_FIRST.compare(other, position(asset)) > 0)
+            .filter(other -> AssetCursor.OLDEST_FIRST.compare(other, own) > 0)
             .count()
         < rule.getKeep();
   }
@@ -81,10 +88,10 @@ final class Ranking {
     return rule.getKeep() == 0
         ? List.of()
         : newest.computeIfAbsent(
-            Group.of(rule, key -> Optional.ofNullable(asset.getLabelsMap().get(key))),
+            group(rule, asset, key -> Optional.ofNullable(asset.getLabelsMap().get(key))),
             group ->
                 (offered == null ? search(group) : verify(group, offered.get()))
-                    .stream().map(Ranking::position).toList());
+                    .stream().map(this::position).toList());
   }
 
   private List<Asset> search(Group group) {
@@ -94,11 +101,12 @@ final class Ranking {
     if (!group.value().isEmpty()) {
       labels.put(rule.getPer(), group.value());
     }
-    return new AssetListing(tables.sql)
-        .first(
+    return new QueryResults(tables, Visibility.ALL)
+        .newest(
             AssetQuery.available(rule.getType()).labelled(labels).limit(rule.getKeep()),
             asset ->
-                Group.of(rule, key -> LabelRows.value(tables.sql, asset.getId(), key)).equals(group)
+                group(rule, asset, key -> LabelRows.value(tables.sql, asset.getId(), key))
+                        .equals(group)
                     && !tables.saves().isOfVm(asset));
   }
 
@@ -108,6 +116,7 @@ final class Ranking {
         .flatMap(id -> AssetRows.withoutLabels(tables.sql, id).stream())
         .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .filter(asset -> !tables.saves().isOfVm(asset))
+        .filter(asset -> !Standings.isHeld(tables.standings().of(asset)))
         .toList();
   }
 
@@ -121,7 +130,7 @@ final class Ranking {
                     .filter(asset -> RetentionPolicy.selects(rule, asset))
                     .collect(
                         Collectors.groupingBy(
-                            asset -> Group.of(rule, key -> offeredLabel(asset, key)))))
+                            asset -> group(rule, asset, key -> offeredLabel(asset, key)))))
         .getOrDefault(group, List.of());
   }
 
@@ -139,7 +148,11 @@ final class Ranking {
         List.of(asset.getId(), key), _ -> LabelRows.value(tables.sql, asset.getId(), key));
   }
 
-  private static AssetCursor position(Asset asset) {
-    return new AssetCursor(asset.getCreatedAt(), asset.getId());
+  private Group group(RetentionRule rule, Asset asset, Function<String, Optional<String>> labels) {
+    return Group.of(rule, labels, () -> tables.standings().of(asset));
+  }
+
+  private AssetCursor position(Asset asset) {
+    return Standings.place(asset, tables.standings().of(asset));
   }
 }

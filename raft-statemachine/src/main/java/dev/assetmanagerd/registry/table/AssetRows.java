@@ -72,7 +72,7 @@ public final class AssetRows {
     return sql.page(query, row -> withLabels(sql, fromRow(row)).build(), arguments);
   }
 
-  private static Asset.Builder withLabels(Sql sql, Asset.Builder asset) {
+  public static Asset.Builder withLabels(Sql sql, Asset.Builder asset) {
     sql.each(LABELS_BY_ID, row -> asset.putLabels(row.text(1), row.text(2)), asset.getId());
     return asset;
   }

@@ -6,8 +6,10 @@ import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.BuildRows;
 import dev.assetmanagerd.registry.table.ChannelRows;
+import dev.assetmanagerd.registry.table.ImageNameRows;
 import dev.assetmanagerd.registry.table.ImportRows;
 import dev.assetmanagerd.registry.table.SetRows;
+import dev.assetmanagerd.registry.table.StandingRows;
 import dev.assetmanagerd.registry.table.blob.BackupRows;
 import dev.assetmanagerd.registry.table.blob.BlobHolders;
 import dev.assetmanagerd.registry.table.blob.BlobRows;
@@ -88,6 +90,14 @@ public class Tables extends ReadContext {
 
   public ChannelRows channels() {
     return new ChannelRows(sql, formatLevel());
+  }
+
+  public StandingRows standings() {
+    return new StandingRows(this);
+  }
+
+  public ImageNameRows imageNames() {
+    return new ImageNameRows(this);
   }
 
   public UploadRows uploads() {

@@ -17,6 +17,7 @@ import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.AssetLimits;
 import dev.assetmanagerd.model.AssetQuery;
+import dev.assetmanagerd.model.Standings;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -169,5 +170,15 @@ public final class AssetRequestChecks {
             ? null
             : PageToken.decode("page_token", pageToken, type, status, labels);
     return new AssetQuery(type, status, labels, after, pageSize);
+  }
+
+  /** Returns the architecture that a query asks for; empty for any. */
+  public static String arch(QueryAssetsRequest request) {
+    String arch = Standings.archName(request.getArch());
+    if (arch.isEmpty() && !request.getArch().isEmpty()) {
+      throw ApiErrors.invalid(
+          "arch", request.getArch(), "must name an architecture, such as amd64 or arm64");
+    }
+    return arch;
   }
 }

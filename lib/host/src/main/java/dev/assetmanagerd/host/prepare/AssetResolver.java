@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.SetFiles;
@@ -46,6 +47,7 @@ public interface AssetResolver {
    * @param refusal why the signature policy of the nodes refuses it; empty if it does not
    * @param members of a set. Offline, those of other variants may be missing
    * @param saveDetails empty if the asset is not a save
+   * @param standing of a kernel or a root file system
    * @param pending the files of a save that only this host has
    */
   record Found(
@@ -55,6 +57,7 @@ public interface AssetResolver {
       String refusal,
       List<Found> members,
       SnapshotDetails saveDetails,
+      Optional<Standing> standing,
       Optional<Unstored> pending) {
 
     /** Only for a set. */

@@ -8,11 +8,11 @@ import java.net.SocketException;
 import org.jspecify.annotations.Nullable;
 
 /** Tells whether a caller is on this node's host, by the address that it connects from. */
-final class LocalCallerCheck {
+public final class LocalCallerCheck {
   private LocalCallerCheck() {}
 
   /** Whether an address is a loopback address or one of this host's. Asks the system each time. */
-  static boolean contains(@Nullable SocketAddress caller) {
+  public static boolean contains(@Nullable SocketAddress caller) {
     if (!(caller instanceof InetSocketAddress internet) || internet.getAddress() == null) {
       return false;
     }

@@ -6,6 +6,7 @@ import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.AssetRows;
+import dev.assetmanagerd.registry.table.StandingRows;
 import dev.assetmanagerd.watch.v1.BuildDetail;
 import dev.assetmanagerd.watch.v1.Change;
 import dev.assetmanagerd.watch.v1.LabelsDetail;
@@ -175,8 +176,8 @@ public final class ChangeCapture {
     reported.add(change);
   }
 
-  /** Reports that an asset's signatures have changed, because agents keep copies of them. */
-  public void signaturesChanged(String assetId) {
+  /** Reports new signatures or a new standing of an asset, because agents keep copies of them. */
+  public void detailsChanged(String assetId) {
     reported.add(
         Change.newBuilder()
             .setKind(Change.Kind.KIND_ASSET)
@@ -206,21 +207,28 @@ public final class ChangeCapture {
   }
 
   /** Collects a command's changes. Call it before the next command modifies any asset. */
-  public void endCommand(Command command, long index, long wallMillis) {
+  public void endCommand(Command command, StandingRows standings, long index, long wallMillis) {
     vms.endCommand(command);
     ofCommand.sort(ORDER);
     Set<String> leased = new HashSet<>();
     long leasedBytes = 0;
     for (int i = 0; i < ofCommand.size() && !overflown; i++) {
-      Change.Builder change = change(ofCommand.get(i));
+      Change.Builder change = withStanding(change(ofCommand.get(i)), standings);
       add(change, index, wallMillis);
       if (change.hasLease() && leased.add(change.getAsset().getId())) {
         leasedBytes += change.getAsset().getSerializedSize();
         overflown |= leasedBytes > LEASED_BYTES_MAX;
       }
     }
-    reported.forEach(change -> add(change, index, wallMillis));
+    reported.forEach(change -> add(withStanding(change, standings), index, wallMillis));
     forgetCommand();
+  }
+
+  private static Change.Builder withStanding(Change.Builder change, StandingRows standings) {
+    if (change.getKind() == Change.Kind.KIND_ASSET) {
+      standings.find(change.getAsset()).ifPresent(change::setStanding);
+    }
+    return change;
   }
 
   /**

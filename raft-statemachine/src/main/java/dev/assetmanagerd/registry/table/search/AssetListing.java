@@ -84,13 +84,13 @@ public final class AssetListing {
     return new AssetPage(assets, assets.size() == read.size() ? null : cursor(assets.getLast()));
   }
 
-  /** A page of what a query {@linkplain AssetQuery#finds finds}. Only the last one can be empty. */
-  public AssetPage found(AssetQuery query) {
+  /** A page of the assets that also pass a test. Only the last one can be empty. */
+  AssetPage filtered(AssetQuery query, Predicate<Asset> test) {
     AssetPage page = page(query);
-    while (page.next() != null && page.assets().stream().noneMatch(query::finds)) {
+    while (page.next() != null && page.assets().stream().noneMatch(test)) {
       page = page(query.after(page.next()));
     }
-    return new AssetPage(page.assets().stream().filter(query::finds).toList(), page.next());
+    return new AssetPage(page.assets().stream().filter(test).toList(), page.next());
   }
 
   /** The first assets of a query that also pass a test, without their labels. */
@@ -192,7 +192,7 @@ public final class AssetListing {
   /** SQL with its arguments in order. */
   public record Statement(String sql, List<Object> arguments) {}
 
-  private static final class Builder {
+  static final class Builder {
     private final StringBuilder text = new StringBuilder();
     private final List<Object> arguments = new ArrayList<>();
 
