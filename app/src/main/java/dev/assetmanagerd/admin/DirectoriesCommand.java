@@ -48,7 +48,7 @@ import picocli.CommandLine.Spec;
     description = {
       "Lists the VM directories that were prepared on this host, the oldest first, and the processes that use them. Run it with sudo.",
       "A directory keeps its assets from garbage collection until you delete it. One that no process"
-          + " uses may still belong to a VM that is stopped, or has not booted yet.",
+          + " uses may still belong to a VM that is stopped.",
       "Without variables or --env-file, it reads the settings of the agent and the node in /etc/assetmanagerd."
     })
 final class DirectoriesCommand implements Callable<Integer> {

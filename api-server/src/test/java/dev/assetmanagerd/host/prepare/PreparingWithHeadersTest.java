@@ -80,6 +80,7 @@ class PreparingWithHeadersTest {
 
     assertThat(filesInTarget())
         .containsExactly("b.ext4", "b.ext4.metadata.json", "metadata.json", "rootfs.ext4");
+    assertThat(service.module.prepareCounters().files.sum()).as("counted files").isEqualTo(2);
   }
 
   @ParameterizedTest

@@ -287,7 +287,7 @@ final class AssetPlacer {
               }
               call.confirm().run();
             });
-    counters.placed(placed);
+    counters.placed(items, placed);
     prepared.get().ifPresent(all -> all.add(directory.path(), layout.assetsInUse()));
     afterwards.forEach(Runnable::run);
     int wanted = call.scope().prepare().ahead().orElse(options.ahead());

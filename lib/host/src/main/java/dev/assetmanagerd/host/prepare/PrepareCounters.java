@@ -2,7 +2,9 @@ package dev.assetmanagerd.host.prepare;
 
 import com.google.common.util.concurrent.AtomicLongMap;
 import dev.assetmanagerd.storage.place.PlacedFile;
+import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMethod;
+import dev.assetmanagerd.storage.place.PlacementSource;
 import dev.assetmanagerd.telemetry.Meters;
 import java.util.List;
 import java.util.Locale;
@@ -29,8 +31,13 @@ public final class PrepareCounters {
     nanos.add(tookNanos);
   }
 
-  void placed(List<PlacedFile> placed) {
-    for (PlacedFile file : placed) {
+  /** Leaves out small generated files such as metadata.json, which would look like slow copies. */
+  void placed(List<PlacementItem> items, List<PlacedFile> placed) {
+    for (int i = 0; i < placed.size(); i++) {
+      if (items.get(i).source() instanceof PlacementSource.OfBytes) {
+        continue;
+      }
+      PlacedFile file = placed.get(i);
       files.incrementAndGet(file.method());
       if (file.method() == PlacementMethod.COPIED) {
         bytesCopied.add(file.sizeBytes());
