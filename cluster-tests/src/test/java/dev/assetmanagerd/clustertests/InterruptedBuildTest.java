@@ -83,7 +83,7 @@ final class InterruptedBuildTest {
                     .with("BUILDERD_ENABLED", "true")
                     .with("BUILDERD_ENDPOINT", builderd.endpoint())
                     .with("BUILDERD_POLL_INTERVAL", "300ms")
-                    .with("BUILDERD_START_GRACE", "8s"));
+                    .with("BUILDERD_START_GRACE", "15s"));
     new CrashScene(cluster).heal();
   }
 
