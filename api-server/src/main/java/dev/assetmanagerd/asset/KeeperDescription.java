@@ -66,8 +66,9 @@ public final class KeeperDescription {
       case Keeper.InDirectory(var host) ->
           reason(
               Kind.KIND_IN_DIRECTORY,
-              "host %s has a directory that was prepared from it (its report expires in %s unless it is repeated)"
-                  .formatted(host.id(), DurationFormatter.text(host.leftMillis() / 1000)));
+              "host %s has a directory that was prepared from it (its report expires in %s unless it is repeated); there, \"assetmanagerd directories --asset %s\" shows whether a process uses it"
+                  .formatted(
+                      host.id(), DurationFormatter.text(host.leftMillis() / 1000), asset.getId()));
       case Keeper.DefaultKernel _ ->
           reason(
               Kind.KIND_KEPT_KERNEL, "the retention rule kernels keeps it as the default kernel");
