@@ -61,7 +61,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -320,7 +319,8 @@ final class AgentApi {
                 && answer.getNextPageToken().isEmpty(),
         (change, answer) ->
             change.getId().equals(asked.getChannel())
-                || ChannelRules.choosingFor(query).equals(Optional.of(change.getId()))
+                || ChannelRules.choosingFor(query, AssetRequestChecks.arch(asked))
+                    .contains(change.getId())
                 || query.matches(change.getAsset())
                 || answer.getAssetsList().stream()
                     .anyMatch(asset -> asset.getId().equals(change.getId())));

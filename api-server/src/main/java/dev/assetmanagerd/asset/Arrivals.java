@@ -70,6 +70,15 @@ public final class Arrivals {
             "it exists already, and its label docker_image was changed; use \"asset label\"");
   }
 
+  /** The channel that decides for an architecture, or could. */
+  private static String channelFor(RegistryView view, AssetQuery query, String arch) {
+    String own = ChannelRules.choosingFor(query, arch).getFirst();
+    boolean usualFits =
+        view.channels().find(ChannelRules.CHOSEN_KERNEL).isEmpty()
+            || view.results().chosen(query, arch).isPresent();
+    return usualFits && view.channels().find(own).isEmpty() ? ChannelRules.CHOSEN_KERNEL : own;
+  }
+
   private static Optional<String> whyAnotherKernel(RegistryView view, Asset kernel) {
     AssetQuery query = AssetQuery.available(AssetType.ASSET_TYPE_KERNEL);
     String arch = Standings.arch(kernel, view.context().standings().of(kernel));
@@ -86,9 +95,11 @@ public final class Arrivals {
     }
     return Optional.of(
         (view.results().chosen(query, arch).isPresent()
-                ? "the channel metald/kernel points to another kernel"
+                ? "a channel has chosen another kernel"
                 : "another kernel is newer, and one that is uploaded again does not become the newest")
-            + "; to use it, run \"assetmanagerd channel move metald/kernel "
+            + "; to use it, run \"assetmanagerd channel move "
+            + channelFor(view, query, arch)
+            + " "
             + kernel.getId()
             + '"');
   }

@@ -7,6 +7,7 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
+import dev.assetmanagerd.imagename.v1.ImageMove;
 import dev.assetmanagerd.leader.LeaderJob;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RequestBuild;
@@ -25,7 +26,6 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +44,12 @@ public final class MetadataRebuilds implements LeaderJob {
 
   /** The count is forgotten with its build, after a week. */
   private static final int MAX_FAILURES = 5;
+
+  private static final Set<ImageMove.Cause> CHOICES =
+      Set.of(
+          ImageMove.Cause.CAUSE_RELEASE,
+          ImageMove.Cause.CAUSE_ROLLBACK,
+          ImageMove.Cause.CAUSE_DELETION);
 
   /** Tells whether the store has a metadata file beside an image. Blocks. */
   public interface Sidecars {
@@ -160,16 +166,20 @@ public final class MetadataRebuilds implements LeaderJob {
         : Optional.empty();
   }
 
-  /** A build must neither replace a later image, nor undo a rollback. */
+  /** A build must neither replace a later image, nor one that somebody has gone back to. */
   private static boolean isLatest(RegistryView view, Asset image, RequestBuild wanted) {
     Map<String, String> name =
         Maps.filterKeys(
             wanted.getSelectorMap(),
             key -> key.equals(BuildRequests.DOCKER_IMAGE) || key.equals("arch"));
     AssetQuery query = AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS).labelled(name).limit(1);
-    return Stream.of(view.found(query), view.list(query))
-        .allMatch(
-            page -> page.assets().stream().anyMatch(first -> first.getId().equals(image.getId())));
+    return view.found(query).assets().stream()
+            .anyMatch(first -> first.getId().equals(image.getId()))
+        && view.context()
+            .imageNames()
+            .find(wanted.getImage())
+            .filter(now -> CHOICES.contains(now.getLastMove().getCause()))
+            .isEmpty();
   }
 
   /** Throws if builderd does not answer, because a build would fail, too. */

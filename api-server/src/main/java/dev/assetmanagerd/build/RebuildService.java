@@ -66,7 +66,8 @@ public final class RebuildService {
     AssetQuery query =
         AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS).labelled(selector).limit(1);
     Optional<Asset> former = view.found(query).assets().stream().findFirst();
-    RequestBuild wanted = BuildRequests.again(view, selector, former, builds.timeout()).build();
+    RequestBuild wanted =
+        BuildRequests.again(view, selector, former, builds.timeout()).setByOperator(true).build();
     Optional<String> refusal = builds.whyNoRebuild(view, wanted);
     if (refusal.isPresent()) {
       throw ApiErrors.failedPrecondition(

@@ -261,7 +261,7 @@ public final class RegistryAssetResolver implements AssetResolver {
                 ? view.snapshots().info(asset.getId())
                 : Optional.<SnapshotDetails>empty())
             .orElse(SnapshotDetails.getDefaultInstance()),
-        view.context().standings().find(asset),
+        view.context().standings().described(asset),
         Optional.empty());
   }
 

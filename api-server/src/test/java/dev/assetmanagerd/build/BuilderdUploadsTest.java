@@ -11,6 +11,7 @@ import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.BuildOptions;
+import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
@@ -281,6 +282,13 @@ class BuilderdUploadsTest {
     builderd.telling(BuilderdUploadsTest::complete);
     service.registry.pass(Duration.ofSeconds(2));
     var _ = service.upload(result("b-2").setId(build().getSuggestedAssetId()), new byte[6000]);
+    job.run(1);
+    assertThat(unfinished()).isEmpty();
+
+    // Whoever deletes the result has chosen the former image.
+    String result = query().getAssets(0).getId();
+    service.stub().deleteAsset(DeleteAssetRequest.newBuilder().setId(result).build());
+    builderd.telling(_ -> fails(Status.Code.NOT_FOUND, Meaning.REFUSED));
     job.run(1);
     assertThat(unfinished()).isEmpty();
   }

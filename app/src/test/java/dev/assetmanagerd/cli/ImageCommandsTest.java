@@ -124,10 +124,21 @@ class ImageCommandsTest {
   }
 
   @Test
+  void rollbackSkipsACopyOfTheBadImage() throws IOException {
+    ship("v1", "v2");
+    cli.ok(shipping("v2") + " --id copy");
+
+    cli.ok("image rollback " + NAME);
+    assertThat(metaldGets()).containsExactly("v1");
+  }
+
+  @Test
   void rollbackKeepsItsTargetButANameAloneKeepsNothing() throws IOException {
     ship("v1", "v2", "v3");
     cli.ok("image rollback " + NAME + " --to " + idOf("v1"));
     assertThat(metaldGets()).containsExactly("v1");
+    ship("v5");
+    cli.ok("asset delete --yes " + NAME);
 
     collectAfterAMonth();
     assertThat(names()).containsExactly("v1");

@@ -26,6 +26,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
@@ -147,6 +148,37 @@ class BuildsAtAgentTest extends HostFixture {
     cutOff(agent);
     assertThat(first(agent.assets("QueryAssets", query("web:1", true))).get("id").getAsString())
         .isEqualTo(rebuilt);
+  }
+
+  @Test
+  void noBuildUndoesALaterDecisionOrARollbackUnlessAnOperatorAsksForIt() throws Exception {
+    String[] named = {"--type=rootfs", "--label=docker_image=late:1"};
+    Callable<String> current =
+        () ->
+            first(node.call(SERVICE + "QueryAssets", query("late:1", false)))
+                .get("id")
+                .getAsString();
+    upload("good", 100, named);
+
+    node.run("image", "rebuild", "late:1", "--no-wait");
+    soon(() -> assertThat(builds).isNotEmpty());
+    soon(() ->
+        assertThat(node.run("build", "list", "-o", "json")).contains("\"b-" + number.get() + '"'));
+    upload("hotfix", 100, named);
+    uploadResult(node, "");
+    assertThat(current.call()).isEqualTo("hotfix");
+
+    node.run("image", "rebuild", "late:1", "--no-wait");
+    node.run("image", "rollback", "late:1");
+    uploadResult(node, "");
+    assertThat(current.call()).isEqualTo("good");
+    HttpResponse<String> forced = node.call(SERVICE + "QueryAssets", query("late:1", true));
+    assertThat(ok(forced).has("triggeredBuilds")).isFalse();
+    assertThat(first(forced).get("id").getAsString()).isEqualTo("good");
+
+    node.run("image", "rebuild", "late:1", "--no-wait");
+    uploadResult(node, "");
+    assertThat(current.call()).isNotIn("good", "hotfix");
   }
 
   @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -23,16 +24,20 @@ final class ImagesOfMetaldTest extends HostFixture {
         .toList();
   }
 
-  /** Also after a restart of the agent. */
-  private void assertAnswerOutlastsOutage(TestAgent agent, String request, String... ids)
-      throws Exception {
-    soon(() -> assertThat(query(agent, request)).containsExactly(ids));
-    // The stream is in order, so the agent has all earlier changes once it has this one.
+  /** The stream is in order, so the agent has all earlier changes once it has a new one. */
+  private void awaitChanges(TestAgent agent) throws Exception {
     String marker = "marker-" + UUID.randomUUID();
     upload(marker, 10, "--type=initrd");
     prepare(agent, marker);
     node.run("asset", "delete", "--yes", "--force", marker);
     soon(() -> assertThat(agent.savedIds()).doesNotContain(marker));
+  }
+
+  /** Also after a restart of the agent. */
+  private void assertAnswerOutlastsOutage(TestAgent agent, String request, String... ids)
+      throws Exception {
+    soon(() -> assertThat(query(agent, request)).containsExactly(ids));
+    awaitChanges(agent);
 
     cutOff(agent);
     assertThat(query(agent, request)).containsExactly(ids);
@@ -66,6 +71,28 @@ final class ImagesOfMetaldTest extends HostFixture {
   }
 
   @Test
+  void earlierImageOnAHostDoesNotReplaceACollectedOne() throws Exception {
+    TestAgent agent = agent("outdated");
+    String[] named = {"--type=rootfs", "--label=docker_image=app:2"};
+    upload("running", 100, named);
+    prepare(agent, "running");
+    acquire(agent, "running", "vm");
+    upload("unused", 100, named);
+    ok(
+        node.call(
+            "asset.v1.AssetManagerService/GarbageCollect",
+            "{\"deleteUnreferenced\": true}",
+            Map.of("Assetmanager-Any-Age", "true")));
+    awaitChanges(agent);
+
+    String request = IMAGE.replace("app:1", "app:2");
+    assertThat(ok(agent.assets("QueryAssets", request)).has("assets")).isFalse();
+    cutOff(agent);
+    assertThat(agent.assets("QueryAssets", request).body())
+        .contains("this host has no asset that matches");
+  }
+
+  @Test
   void hostGetsNeitherAKernelOfAnotherArchitectureNorOneOfBuilderdFirst() throws Exception {
     boolean arm = System.getProperty("os.arch").equals("aarch64");
     int own = arm ? 183 : 62;
@@ -80,6 +107,14 @@ final class ImagesOfMetaldTest extends HostFixture {
     }
 
     assertAnswerOutlastsOutage(agent, KERNEL, "own", "bundled-1", "bundled-2");
+    assertThat(
+            node.call(
+                    "assetmanagerd.channel.v1.ChannelService/MoveChannel",
+                    "{\"name\": \"metald/kernel\", \"assetId\": \"own\"}")
+                .body())
+        .contains("failed_precondition", "metald/kernel/" + (arm ? "arm64" : "amd64"));
+    node.run("channel", "move", "metald/kernel/" + (arm ? "arm64" : "amd64"), "bundled-2");
+    assertAnswerOutlastsOutage(agent, KERNEL, "bundled-2", "own", "bundled-1");
     assertThat(
             query(
                 agent,

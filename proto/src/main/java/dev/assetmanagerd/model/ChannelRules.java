@@ -1,7 +1,7 @@
 package dev.assetmanagerd.model;
 
 import dev.assetmanagerd.channel.v1.ChannelOrBuilder;
-import java.util.Optional;
+import java.util.List;
 
 /** Reads the names and the states of channels. */
 public final class ChannelRules {
@@ -13,15 +13,20 @@ public final class ChannelRules {
 
   private ChannelRules() {}
 
-  /** Returns the channel whose target comes first in the answer to a query, if it matches. */
-  public static Optional<String> choosingFor(AssetQuery query) {
+  /**
+   * Returns the channels for a query. The first target that matches comes first in the answer.
+   *
+   * @param arch of the caller's host; may be empty
+   */
+  public static List<String> choosingFor(AssetQuery query, String arch) {
     return switch (query.type()) {
-      case ASSET_TYPE_KERNEL -> Optional.of(CHOSEN_KERNEL);
+      case ASSET_TYPE_KERNEL ->
+          arch.isEmpty()
+              ? List.of(CHOSEN_KERNEL)
+              : List.of(CHOSEN_KERNEL + "/" + arch, CHOSEN_KERNEL);
       case ASSET_TYPE_ROOTFS ->
-          query.labels().containsKey(Standings.IMAGE_LABEL)
-              ? Optional.empty()
-              : Optional.of(CHOSEN_ROOTFS);
-      default -> Optional.empty();
+          query.labels().containsKey(Standings.IMAGE_LABEL) ? List.of() : List.of(CHOSEN_ROOTFS);
+      default -> List.of();
     };
   }
 

@@ -69,7 +69,14 @@ public final class Standings {
    * @param hostArch empty for any host
    */
   public static boolean answers(AssetQuery query, String hostArch, Asset asset, Standing standing) {
-    return query.finds(asset) && !isHeld(standing) && fits(asset, standing, hostArch);
+    return query.finds(asset)
+        && !(standing.getOutdated() && isForNameAlone(query))
+        && !isHeld(standing)
+        && fits(asset, standing, hostArch);
+  }
+
+  public static boolean isForNameAlone(AssetQuery query) {
+    return query.labels().size() == 1 && query.labels().containsKey(IMAGE_LABEL);
   }
 
   /**

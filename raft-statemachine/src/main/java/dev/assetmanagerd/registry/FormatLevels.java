@@ -160,7 +160,9 @@ public final class FormatLevels {
     if (set.getHead().getMoreFallbacksCount() > 0) {
       kind = Math.max(kind, FormatFeature.ALL_FALLBACKS.level());
     }
-    if (command.getRegisterAsset().hasArrival() || command.getEndWarming().getOfImage()) {
+    if (command.getRegisterAsset().hasArrival()
+        || command.getRequestBuild().getByOperator()
+        || command.getEndWarming().getOfImage()) {
       kind = Math.max(kind, FormatFeature.IMAGE_NAMES.level());
     }
     return command.hasRaiseFormatLevel()

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,8 @@ final class ModelBuilds {
     long notBefore;
     long completedAt;
     boolean unanswered;
+    boolean expects;
+    int decisions;
 
     boolean finished() {
       return state == State.COMPLETED || state == State.FAILED;
@@ -55,6 +58,43 @@ final class ModelBuilds {
 
   ModelBuilds(Model model) {
     this.model = model;
+  }
+
+  private Optional<Asset.Builder> find(int type, Map<String, String> selector, String exceptId) {
+    String name = selector.size() == 1 ? selector.getOrDefault("docker_image", "") : "";
+    return model.assets.byId.values().stream()
+        .filter(asset ->
+            asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
+                && !asset.getId().equals(exceptId))
+        .filter(asset -> type == 0 ? !ModelSets.isFile(asset) : type == asset.getTypeValue())
+        .filter(asset -> carries(asset, selector) && model.names.offers(name, asset))
+        .max(Comparator.comparing(model.names::order, AssetCursor.OLDEST_FIRST));
+  }
+
+  private void expect(Build build) {
+    builds.values().stream()
+        .filter(other -> other.image.equals(build.image) && other.suggested.equals(build.suggested))
+        .forEach(other -> other.expects = false);
+    build.expects = true;
+    build.decisions = model.names.decisions(build.image);
+  }
+
+  /** Whether a new asset comes after a later decision; empty if no build expects it. */
+  Optional<Boolean> isTooLate(Asset.Builder asset, int decisions) {
+    List<Build> expecting =
+        builds.values().stream()
+            .filter(build ->
+                build.expects
+                    && build.suggested.equals(asset.getId())
+                    && build.image.equals(asset.getLabelsOrThrow("docker_image")))
+            .toList();
+    expecting.forEach(build -> build.expects = false);
+    return expecting.stream()
+        .findFirst()
+        .map(build ->
+            decisions > build.decisions
+                && find(AssetType.ASSET_TYPE_ROOTFS_VALUE, build.selector, asset.getId())
+                    .isPresent());
   }
 
   String request(RequestBuild c) {
@@ -70,23 +110,15 @@ final class ModelBuilds {
     if (c.getTimeoutMillis() < 1) {
       return Model.no(Rule.RULE_INVALID, "timeout_millis");
     }
-    Asset.Builder found =
-        model.assets.byId.values().stream()
-            .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
-            .filter(asset ->
-                c.getTypeValue() == 0
-                    ? !ModelSets.isFile(asset)
-                    : c.getTypeValue() == asset.getTypeValue())
-            .filter(asset -> carries(asset, c.getSelectorMap()))
-            .filter(
-                asset -> model.names.offers(c.getSelectorCount() == 1 ? c.getImage() : "", asset))
-            .max(Comparator.comparing(model.names::order, AssetCursor.OLDEST_FIRST))
-            .orElse(null);
-    if (found != null && !c.getRebuild()) {
+    Asset.Builder found = find(c.getTypeValue(), c.getSelectorMap(), "").orElse(null);
+    if (found != null && !c.getByOperator() && (!c.getRebuild() || model.names.isRestored(found))) {
       return "asset " + found.getId();
     }
     Build before = builds.get(c.getKey());
     if (before != null && (c.getRebuild() ? !before.finished() : answers(before))) {
+      if (c.getByOperator()) {
+        expect(before);
+      }
       return "build " + text(before);
     }
     Build wanted = new Build();
@@ -107,6 +139,7 @@ final class ModelBuilds {
     wanted.failures = before == null ? 0 : before.failures;
     wanted.since = model.clock;
     wanted.deadline = model.after(c.getTimeoutMillis());
+    expect(wanted);
     builds.put(wanted.key, wanted);
     forgetOld();
     return "build " + text(wanted) + " created";
@@ -153,7 +186,8 @@ final class ModelBuilds {
       boolean found =
           build.image.equals(asset.getLabelsMap().get("docker_image"))
               && (build.type == 0 || build.type == asset.getTypeValue())
-              && carries(asset, build.selector);
+              && carries(asset, build.selector)
+              && model.names.offers(build.image, asset);
       boolean suggested =
           build.suggested.equals(asset.getId())
               && build.image.equals(asset.getLabelsOrDefault("docker_image", build.image));

@@ -29,11 +29,11 @@ final class ModelNames {
   private static final String LABEL = "docker_image";
   private static final long SECOND = 1_000_000;
 
-  record Place(long rank, boolean held, String arch) {}
+  record Place(long rank, boolean held, String arch, boolean restored) {}
 
   private static final class Name {
     String recorded = "";
-    boolean rolledBack;
+    int decisions;
     @Nullable AssetCursor floor;
     String next = "";
     long deadline;
@@ -49,7 +49,8 @@ final class ModelNames {
   }
 
   Place place(Asset.Builder asset) {
-    return places.getOrDefault(asset.getId(), new Place(asset.getCreatedAt() * SECOND, false, ""));
+    return places.getOrDefault(
+        asset.getId(), new Place(asset.getCreatedAt() * SECOND, false, "", false));
   }
 
   AssetCursor order(Asset.Builder asset) {
@@ -72,7 +73,7 @@ final class ModelNames {
   boolean keeps(Asset.Builder asset) {
     Name name = names.get(nameOf(asset));
     return name != null
-        && ((name.rolledBack && name.recorded.equals(asset.getId()))
+        && ((place(asset).restored() && name.recorded.equals(asset.getId()))
             || (!name.givenUp && name.next.equals(asset.getId())));
   }
 
@@ -85,26 +86,44 @@ final class ModelNames {
   }
 
   /** Adds an asset by its date, or at the place that it had before its deletion. */
-  void add(Asset.Builder asset, @Nullable Place before) {
+  void add(Asset.Builder asset, @Nullable Place before, boolean decided) {
     if (asset.getType() == AssetType.ASSET_TYPE_KERNEL
         || asset.getType() == AssetType.ASSET_TYPE_ROOTFS) {
       places.put(asset.getId(), before == null ? place(asset) : before);
-      record(nameOf(asset));
+      record(nameOf(asset), decided);
     }
+  }
+
+  int decisions(String name) {
+    return names.getOrDefault(name, new Name()).decisions;
+  }
+
+  boolean isRestored(Asset.Builder asset) {
+    return place(asset).restored()
+        && names.getOrDefault(nameOf(asset), new Name()).recorded.equals(asset.getId());
   }
 
   /** Returns whether an asset that existed has changed its name. */
   boolean arrive(Asset.Builder asset, RegisterAsset command, boolean existed) {
     if (!command.hasArrival()) {
       if (!existed) {
-        add(asset, null);
+        add(asset, null, true);
       }
       return false;
     }
     String name = nameOf(asset);
     String before = text(name);
     if (!existed) {
+      Optional<Boolean> late =
+          name.isEmpty() ? Optional.empty() : model.builds.isTooLate(asset, decisions(name));
       raise(asset);
+      if (late.isPresent()) {
+        if (late.get()) {
+          hold(asset);
+        }
+        record(name, true);
+        return false;
+      }
     }
     if (asset.getStatus() != AssetStatus.ASSET_STATUS_AVAILABLE) {
       return false;
@@ -119,7 +138,8 @@ final class ModelNames {
   private void inspect(Asset.Builder asset, String arch) {
     if (asset.getType() == AssetType.ASSET_TYPE_KERNEL) {
       places.computeIfPresent(
-          asset.getId(), (_, place) -> new Place(place.rank(), place.held(), arch));
+          asset.getId(),
+          (_, place) -> new Place(place.rank(), place.held(), arch, place.restored()));
     }
   }
 
@@ -139,7 +159,7 @@ final class ModelNames {
       stopWaiting(name);
     }
     places.remove(asset.getId());
-    record(nameOf(asset));
+    record(nameOf(asset), false);
   }
 
   private void raise(Asset.Builder asset) {
@@ -151,11 +171,11 @@ final class ModelNames {
                     .map(AssetCursor::createdAt))
             .map(other -> other + 1)
             .reduce(model.wall * SECOND, Math::max);
-    places.put(asset.getId(), new Place(rank, false, place(asset).arch()));
+    places.put(asset.getId(), new Place(rank, false, place(asset).arch(), false));
   }
 
   private void hold(Asset.Builder asset) {
-    places.put(asset.getId(), new Place(place(asset).rank(), true, ""));
+    places.put(asset.getId(), new Place(place(asset).rank(), true, "", place(asset).restored()));
   }
 
   private void makeCurrent(Asset.Builder asset) {
@@ -164,7 +184,7 @@ final class ModelNames {
       raise(asset);
     }
     stopWaiting(name);
-    record(nameOf(asset));
+    record(nameOf(asset), true);
   }
 
   private static void stopWaiting(Name name) {
@@ -172,7 +192,7 @@ final class ModelNames {
     name.givenUp = false;
   }
 
-  private void record(String key) {
+  private void record(String key, boolean decided) {
     if (key.isEmpty()) {
       return;
     }
@@ -183,7 +203,7 @@ final class ModelNames {
             .map(Asset.Builder::getId)
             .findFirst()
             .orElse("");
-    name.rolledBack &= current.equals(name.recorded);
+    name.decisions += decided && !current.equals(name.recorded) ? 1 : 0;
     name.recorded = current;
     name.floor = assetsOf(key).isEmpty() ? null : name.floor;
   }
@@ -232,10 +252,13 @@ final class ModelNames {
       if (!place(asset).held()
           && !asset.getId().equals(name.recorded)
           && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
-          && (c.getToAssetId().isEmpty() || c.getToAssetId().equals(asset.getId()))) {
+          && (c.getToAssetId().isEmpty()
+              ? name.recorded.isEmpty()
+                  || !model.assets.existing(name.recorded).getChecksum().equals(asset.getChecksum())
+              : c.getToAssetId().equals(asset.getId()))) {
         left.forEach(this::hold);
         makeCurrent(asset);
-        name.rolledBack = true;
+        places.put(asset.getId(), new Place(place(asset).rank(), false, "", true));
         return text(c.getName());
       }
       left.add(asset);

@@ -484,6 +484,7 @@ final class RandomCommands {
             .setSuggestedAssetId(random.nextInt(30) == 0 ? "" : assetId())
             .setRebuild(random.nextInt(5) == 0)
             .setTimeoutMillis(random.nextInt(100_000));
+    request.setByOperator(request.getRebuild() && random.nextBoolean());
     if (random.nextInt(3) == 0) {
       request.putSelector("k", "v" + random.nextInt(2));
     }

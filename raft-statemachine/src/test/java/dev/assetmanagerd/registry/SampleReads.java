@@ -55,7 +55,8 @@ final class SampleReads {
   record Read(String name, List<Object> arguments, Runnable call) {}
 
   /** Besides these, all methods without a result change rows. */
-  private static final Set<String> WRITES = Set.of("VmRows.begin", "SaveRows.append");
+  private static final Set<String> WRITES =
+      Set.of("VmRows.begin", "SaveRows.append", "ImageNameRows.endBuild");
 
   /** Even the smaller registry fills a page of this size. */
   private static final int PAGE = 3;

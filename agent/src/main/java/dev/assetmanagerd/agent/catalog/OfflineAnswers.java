@@ -375,7 +375,7 @@ public final class OfflineAnswers {
    * this host has never used is assumed to match, unless it is known not to.
    */
   private Optional<String> chosen(AssetQuery query, String arch, NewestAssets newest) {
-    return ChannelRules.choosingFor(query)
+    return ChannelRules.choosingFor(query, arch).stream()
         .map(catalog::target)
         .filter(id -> !id.isEmpty())
         .filter(id ->
@@ -386,7 +386,8 @@ public final class OfflineAnswers {
                 .map(chosen ->
                     query.matches(chosen.asset())
                         && Standings.fits(chosen.asset(), chosen.standing(), arch))
-                .orElse(true));
+                .orElse(true))
+        .findFirst();
   }
 
   /** Whether the cluster would put another asset first. */
@@ -402,7 +403,8 @@ public final class OfflineAnswers {
   public QueryAssetsResponse query(
       String channel, AssetQuery query, String arch, Predicate<Asset> visible) {
     Stream<Asset> chosen =
-        ChannelRules.choosingFor(query).flatMap(catalog::find).stream()
+        ChannelRules.choosingFor(query, arch).stream()
+            .flatMap(name -> catalog.find(name).stream())
             .filter(known -> Standings.fits(known.getAsset(), known.getStanding(), arch))
             .map(KnownAsset::getAsset)
             .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE);

@@ -3,10 +3,12 @@ package dev.assetmanagerd.cli.asset;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.build.v1.AutomaticBuild;
 import dev.assetmanagerd.build.v1.BuildServiceGrpc;
 import dev.assetmanagerd.build.v1.RebuildImageRequest;
 import dev.assetmanagerd.build.v1.RebuildImageResponse;
+import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.OptionConverters;
@@ -15,6 +17,7 @@ import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.image.v1.GetPullRequest;
 import dev.assetmanagerd.image.v1.ImageServiceGrpc;
+import dev.assetmanagerd.model.Standings;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.time.Duration;
@@ -67,6 +70,14 @@ final class RebuildCommand extends MutatingCommand {
     }
     var get = GetAssetRequest.newBuilder().setId(await(client, begun.getBuild())).build();
     GetAssetResponse built = read(client, AssetManagerServiceGrpc.getGetAssetMethod(), get);
+    Standing standing =
+        AssetNameResolver.image(image, client)
+            .getStandingsOrDefault(get.getId(), Standing.getDefaultInstance());
+    if (Standings.isHeld(standing)) {
+      err()
+          .println(
+              "warning: the name has moved during the build, so VMs do not get the new asset; to use it, run \"assetmanagerd image release\"");
+    }
     return print(built, AssetTable.of(List.of(built.getAsset())));
   }
 

@@ -6,6 +6,7 @@ import static dev.assetmanagerd.registry.table.TableDefinition.table;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.imagename.v1.ImageMove;
@@ -164,7 +165,14 @@ record AssetHandler(Transaction tx) {
     String channel = command.getBuilt().getChannel();
     MoveChannel.Builder move =
         command.getBuilt().getWarmMove().toBuilder().setName(channel).clearExpectedRevision();
-    Outcome unfit = channel.isEmpty() ? null : new ChannelHandler(tx).refusal(move.build(), wanted);
+    Outcome unfit =
+        channel.isEmpty()
+            ? null
+            : new ChannelHandler(tx)
+                .refusal(
+                    move.build(),
+                    wanted,
+                    Standing.newBuilder().setArch(command.getArrival().getArch()).build());
     if (unfit != null) {
       return unfit;
     }
@@ -324,8 +332,7 @@ record AssetHandler(Transaction tx) {
 
   /** Inserts an imported asset that the caller has already validated. */
   void add(Asset asset) {
-    restore(asset, "");
-    new StandingChanges(tx).add(asset, Standings.initial(asset), ImageMove.Cause.CAUSE_IMPORT);
+    restore(asset, "", Standings.initial(asset), ImageMove.Cause.CAUSE_IMPORT);
     tx.deleted().removeReplacedBy(asset);
   }
 
@@ -334,8 +341,9 @@ record AssetHandler(Transaction tx) {
    *
    * @param owner the caller whose quota it counts against; empty for none
    */
-  void restore(Asset asset, String owner) {
+  void restore(Asset asset, String owner, Standing standing, ImageMove.Cause cause) {
     insert(asset);
+    new StandingChanges(tx).add(asset, standing, cause);
     tx.quotas().added(asset, owner);
     completeBuilds(asset);
   }

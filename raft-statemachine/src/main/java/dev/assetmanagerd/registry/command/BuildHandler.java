@@ -76,7 +76,11 @@ record BuildHandler(Transaction tx) {
     }
     boolean pull = !command.getPull().isEmpty();
     boolean anew = pull || command.getRebuild();
-    Optional<Asset> found = anew ? Optional.empty() : findable(command);
+    Optional<Asset> found =
+        pull || command.getByOperator()
+            ? Optional.empty()
+            : findable(command)
+                .filter(asset -> !command.getRebuild() || tx.imageNames().wasRolledBackTo(asset));
     if (found.isPresent()) {
       return requested(BuildRequested.newBuilder().setAssetId(found.get().getId()));
     }
@@ -85,11 +89,16 @@ record BuildHandler(Transaction tx) {
         && (anew
             ? before.get().getStateValue() < State.STATE_COMPLETED_VALUE
             : isAnswer(before.get()))) {
+      if (command.getByOperator()) {
+        tx.imageNames()
+            .beginBuild(before.get()); // its result is wanted, whatever was decided since
+      }
       return requested(BuildRequested.newBuilder().setBuild(before.get()));
     }
     before.ifPresent(build -> tx.builds().delete(build.getKey()));
     Build wanted = wanted(command, before);
     tx.builds().insert(wanted, command.getType());
+    tx.imageNames().beginBuild(wanted);
     if (pull) {
       Origin.Builder origin =
           Origin.newBuilder().setCaller(tx.caller()).setMethod("ImageService/PullAsset");
@@ -112,6 +121,11 @@ record BuildHandler(Transaction tx) {
       }
       if (tx.has(FormatFeature.SCOPES) && isForOthers(build, asset)) {
         continue;
+      }
+      if (!asset.getId().equals(build.getSuggestedAssetId())
+          && !BuildRows.hasIdOf(build, asset)
+          && !tx.imageNames().offers(build.getImage(), asset)) {
+        continue; // the query of the build would not get it
       }
       tx.builds().update(completed(build.toBuilder(), asset.getId()));
       tx.counters().buildMoved(Build.State.STATE_COMPLETED);

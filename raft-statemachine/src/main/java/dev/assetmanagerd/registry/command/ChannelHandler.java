@@ -4,8 +4,10 @@ import static dev.assetmanagerd.registry.command.CommandType.command;
 import static dev.assetmanagerd.registry.table.TableDefinition.table;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
+import dev.assetmanagerd.api.v1.Standing;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.channel.v1.Move;
 import dev.assetmanagerd.channel.v1.Note;
@@ -20,6 +22,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RollBackChannel;
 import dev.assetmanagerd.model.ChannelRules;
+import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
@@ -153,6 +156,11 @@ public record ChannelHandler(Transaction tx) {
     if (unfit != null) {
       return unfit;
     }
+    Outcome foreign =
+        otherArchitecture(command.getName(), target.get(), tx.standings().of(target.get()));
+    if (foreign != null) {
+      return foreign;
+    }
     if (command.hasKeep()) {
       channel.setKeep(command.getKeep());
     }
@@ -187,8 +195,12 @@ public record ChannelHandler(Transaction tx) {
    * Returns a rejection if the channel could not point to an asset about to be registered; else
    * null.
    */
-  @Nullable Outcome refusal(MoveChannel move, Asset asset) {
+  @Nullable Outcome refusal(MoveChannel move, Asset asset, Standing standing) {
     String name = move.getName();
+    Outcome foreign = otherArchitecture(name, asset, standing);
+    if (foreign != null) {
+      return foreign;
+    }
     Optional<Integer> type = tx.channels().type(name);
     if (type.isEmpty()) {
       return tx.channels().count() >= CHANNELS_MAX ? tooMany() : malformed(move);
@@ -230,6 +242,29 @@ public record ChannelHandler(Transaction tx) {
             "asset_id",
             "the asset \"%s\" is %s, and the channel \"%s\" is for %s"
                 .formatted(target.getId(), target.getType(), name, AssetType.forNumber(type)));
+  }
+
+  /** Such a move would leave the hosts of the channel with whichever kernel is the newest. */
+  private @Nullable Outcome otherArchitecture(
+      String name, AssetOrBuilder target, Standing standing) {
+    String prefix = ChannelRules.CHOSEN_KERNEL + "/";
+    if (!tx.has(FormatFeature.IMAGE_NAMES) || !(name + "/").startsWith(prefix)) {
+      return null;
+    }
+    String wanted =
+        name.startsWith(prefix)
+            ? Standings.archName(name.substring(prefix.length()))
+            : tx.asset(tx.channels().resolve(name))
+                .map(now -> Standings.arch(now, tx.standings().of(now)))
+                .orElse("");
+    String arch = Standings.arch(target, standing);
+    return Standings.fits(target, standing, wanted)
+        ? null
+        : Rejections.rejected(
+            Rule.RULE_WRONG_TARGET,
+            "asset_id",
+            "the kernel is for %s, and the channel \"%s\" is for %s; move \"%s\" instead"
+                .formatted(arch, name, wanted, prefix + arch));
   }
 
   private void point(Channel.Builder channel, Asset.Builder target, Note note) {

@@ -131,12 +131,16 @@ public record ImageNameHandler(Transaction tx) {
   public static Optional<Asset> rollbackTarget(Tables tables, RollBackImage command) {
     String current =
         tables.imageNames().find(command.getName()).map(ImageName::getAssetId).orElse("");
+    String rejected =
+        AssetRows.withoutLabels(tables.sql, current).map(Asset::getChecksum).orElse("none");
     return tables.imageNames().released(command.getName(), ROLLBACK_MAX + 1).stream()
         .filter(asset ->
             !asset.getId().equals(current)
                 && asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .filter(asset ->
-            command.getToAssetId().isEmpty() || asset.getId().equals(command.getToAssetId()))
+            command.getToAssetId().isEmpty()
+                ? !asset.getChecksum().equals(rejected)
+                : asset.getId().equals(command.getToAssetId()))
         .findFirst();
   }
 

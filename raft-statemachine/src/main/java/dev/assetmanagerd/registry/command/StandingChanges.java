@@ -12,8 +12,12 @@ import dev.assetmanagerd.imagename.v1.ImageMove.Cause;
 import dev.assetmanagerd.imagename.v1.ImageName;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.RegisterAsset;
+import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.model.FormatFeature;
+import dev.assetmanagerd.registry.sql.Visibility;
+import dev.assetmanagerd.registry.table.ImageNameRows;
+import dev.assetmanagerd.registry.table.search.QueryResults;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
 import java.util.Optional;
@@ -23,6 +27,9 @@ import java.util.Optional;
  * here have their labels. Below the format level of image names, nothing changes.
  */
 record StandingChanges(Transaction tx) {
+  /** Agents learn of further outdated assets when they next begin a watch. */
+  private static final int ANNOUNCED_MAX = 16;
+
   private static final Note NO_NOTE = Note.getDefaultInstance();
 
   /** Adds an asset that is imported or undeleted. */
@@ -51,20 +58,36 @@ record StandingChanges(Transaction tx) {
     } else if (!keepsDate) {
       standing.setRank(topRank(asset));
     }
-    boolean warms = command.getBuilt().getWarmMove().getWarmMillis() > 0;
-    boolean named = !Standings.imageName(asset).isEmpty();
-    boolean forChannel =
-        asset.getType() == AssetType.ASSET_TYPE_KERNEL
-            && !command.getBuilt().getChannel().isEmpty();
-    if (warms && (named || forChannel)) {
+    String name = Standings.imageName(asset);
+    Optional<ImageNameRows.Requested> build =
+        name.isEmpty() ? Optional.empty() : tx.imageNames().endBuild(name, asset.getId());
+    boolean warms =
+        command.getBuilt().getWarmMove().getWarmMillis() > 0
+            && (!name.isEmpty()
+                || (asset.getType() == AssetType.ASSET_TYPE_KERNEL
+                    && !command.getBuilt().getChannel().isEmpty()));
+    if (warms || build.filter(this::isTooLate).isPresent()) {
       standing.setHold(Standing.Hold.HOLD_NOT_RELEASED);
     }
     tx.standings().put(asset, standing);
-    if (warms && named) {
+    if (warms && !name.isEmpty()) {
       awaitHosts(asset, command.getBuilt().getWarmMove(), NO_NOTE);
+    } else if (build.isPresent()) { // it does not replace a release that waits
+      recordName(name, Cause.CAUSE_UPLOAD);
     } else {
       recordRelease(asset, move(Cause.CAUSE_UPLOAD, byCaller(NO_NOTE)));
     }
+  }
+
+  /**
+   * A build does not undo what was decided after its request, unless its query would find nothing.
+   */
+  private boolean isTooLate(ImageNameRows.Requested build) {
+    AssetQuery query =
+        AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS)
+            .labelled(tx.builds().find(build.key()).orElseThrow().getSelectorMap());
+    return build.overtaken()
+        && !new QueryResults(tx, Visibility.ALL).page(query, "").assets().isEmpty();
   }
 
   /** Handles an asset that is registered again. Returns whether its name has changed. */
@@ -79,14 +102,15 @@ record StandingChanges(Transaction tx) {
       }
     }
     String name = asset.getLabelsOrDefault(Standings.IMAGE_LABEL, "");
-    // An asset that was relabelled since must not be released under a name that nobody has given.
+    // If it was relabelled since, or taken out of its scope, the caller has not asked for its name.
     if (asset.getType() != AssetType.ASSET_TYPE_ROOTFS
         || name.isEmpty()
+        || !Standings.imageName(asset).equals(Standings.imageName(command.getAsset()))
         || !name.equals(command.getAsset().getLabelsOrDefault(Standings.IMAGE_LABEL, ""))) {
       return false;
     }
     if (Standings.imageName(asset).isEmpty()) { // the queries of its scope find it
-      raise(asset);
+      raise(asset, false);
       return true;
     }
     Optional<ImageName> before = tx.imageNames().find(name);
@@ -119,14 +143,14 @@ record StandingChanges(Transaction tx) {
    */
   void makeCurrent(Asset asset, Cause cause, Note note) {
     if (!isCurrent(asset)) {
-      raise(asset);
+      raise(asset, false);
     }
     recordRelease(asset, move(cause, note));
   }
 
   void rollBack(Asset target, List<Asset> left, Note note) {
     left.forEach(asset -> hold(asset, Standing.Hold.HOLD_ROLLED_BACK));
-    raise(target);
+    raise(target, true);
     recordRelease(
         target,
         move(Cause.CAUSE_ROLLBACK, byCaller(note))
@@ -138,10 +162,14 @@ record StandingChanges(Transaction tx) {
     tx.standings()
         .find(asset)
         .ifPresent(standing -> {
-          if (collected && isCurrent(asset)) {
-            tx.imageNames().setFloor(Standings.imageName(asset), standing.getRank(), asset.getId());
-          }
           tx.standings().remove(asset.getId());
+          if (collected && isCurrent(asset)) {
+            String name = Standings.imageName(asset);
+            tx.imageNames().setFloor(name, standing.getRank(), asset.getId());
+            tx.imageNames()
+                .released(name, ANNOUNCED_MAX)
+                .forEach(outdated -> tx.changes().detailsChanged(outdated.getId()));
+          }
           leave(asset, collected ? Cause.CAUSE_COLLECTION : Cause.CAUSE_DELETION);
         });
   }
@@ -173,8 +201,13 @@ record StandingChanges(Transaction tx) {
         .isPresent();
   }
 
-  private void raise(Asset asset) {
-    update(asset, tx.standings().of(asset).toBuilder().clearHold().setRank(topRank(asset)));
+  private void raise(Asset asset, boolean restored) {
+    update(
+        asset,
+        tx.standings().of(asset).toBuilder()
+            .clearHold()
+            .setRestored(restored)
+            .setRank(topRank(asset)));
   }
 
   private long topRank(Asset asset) {

@@ -184,10 +184,10 @@ record UndeleteHandler(Transaction tx) {
             .setLastAccessedAt(Math.max(record.getAsset().getLastAccessedAt(), tx.wallSeconds()))
             .build();
     String id = asset.getId();
-    new AssetHandler(tx).restore(asset, record.getOwner());
-    new StandingChanges(tx)
-        .add(
+    new AssetHandler(tx)
+        .restore(
             asset,
+            record.getOwner(),
             record.hasStanding() ? record.getStanding() : Standings.initial(asset),
             ImageMove.Cause.CAUSE_UNDELETION);
     LabelRows.setRevision(tx.sql, id, record.getLabelRevision());

@@ -8,6 +8,7 @@ import dev.assetmanagerd.channel.v1.Warming;
 import dev.assetmanagerd.imagename.v1.ImageMove;
 import dev.assetmanagerd.imagename.v1.ImageName;
 import dev.assetmanagerd.imagename.v1.ImageNameOrBuilder;
+import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.model.AssetCursor;
 import dev.assetmanagerd.model.Standings;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -15,7 +16,9 @@ import dev.assetmanagerd.registry.sql.ProtobufColumns;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Row;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Reads and writes image names and their history. The {@linkplain StandingRows standings} of a
@@ -72,7 +75,19 @@ public record ImageNameRows(ReadContext context) {
                 move BLOB NOT NULL,
                 PRIMARY KEY (name, revision)
               ) STRICT, WITHOUT ROWID
-              """));
+              """),
+          TableDefinition.table(
+              FormatFeature.IMAGE_NAMES,
+              "image_builds",
+              "SELECT key, name, asset_id, revision FROM image_builds ORDER BY key",
+              "TTTI",
+              "CREATE TABLE image_builds (key TEXT NOT NULL PRIMARY KEY REFERENCES builds (key) ON DELETE CASCADE, name TEXT NOT NULL, asset_id TEXT NOT NULL, revision INTEGER NOT NULL, UNIQUE (name, asset_id)) STRICT, WITHOUT ROWID"));
+
+  private static final Set<ImageMove.Cause> DECISIONS =
+      Set.of(
+          ImageMove.Cause.CAUSE_UPLOAD,
+          ImageMove.Cause.CAUSE_RELEASE,
+          ImageMove.Cause.CAUSE_ROLLBACK);
 
   private static final String SELECT = "SELECT name, asset_id, warming FROM image_names";
 
@@ -113,13 +128,49 @@ public record ImageNameRows(ReadContext context) {
     return name.hasWarming() && name.getWarming().getError().isEmpty();
   }
 
-  /** Whether an asset is the current one of its name because of a rollback. */
+  /** Whether an asset is the current one of its name, and a rollback has chosen it. */
   public boolean wasRolledBackTo(AssetOrBuilder asset) {
-    return find(Standings.imageName(asset))
-        .map(ImageName::getLastMove)
-        .filter(move -> move.getCause() == ImageMove.Cause.CAUSE_ROLLBACK)
-        .filter(move -> move.getAssetId().equals(asset.getId()))
-        .isPresent();
+    return new StandingRows(context).of(asset).getRestored()
+        && find(Standings.imageName(asset))
+            .filter(name -> name.getAssetId().equals(asset.getId()))
+            .isPresent();
+  }
+
+  /** Records how far a name had moved when a build of it was requested. */
+  public void beginBuild(Build build) {
+    if (exist() && !BuildRows.isPull(build)) {
+      context.sql.update(
+          "INSERT OR REPLACE INTO image_builds VALUES (?, ?, ?, ?)",
+          build.getKey(),
+          build.getImage(),
+          build.getSuggestedAssetId(),
+          find(build.getImage()).map(name -> name.getLastMove().getRevision()).orElse(0L));
+    }
+  }
+
+  /**
+   * A build that a new asset is the result of.
+   *
+   * @param overtaken whether an upload, a release or a rollback has moved the name since its
+   *     request
+   */
+  public record Requested(String key, boolean overtaken) {}
+
+  /** Finds the build that expects an asset, and forgets that it does. */
+  public Optional<Requested> endBuild(String name, String assetId) {
+    Optional<Map.Entry<String, Long>> begun =
+        context.sql.first(
+            "SELECT key, revision FROM image_builds WHERE name = ? AND asset_id = ?",
+            row -> Map.entry(row.text(1), row.integer(2)),
+            name,
+            assetId);
+    context.sql.update("DELETE FROM image_builds WHERE name = ? AND asset_id = ?", name, assetId);
+    return begun.map(build ->
+        new Requested(
+            build.getKey(),
+            history(name, HISTORY_MAX).stream()
+                .anyMatch(move ->
+                    move.getRevision() > build.getValue() && DECISIONS.contains(move.getCause()))));
   }
 
   /** Whether an asset's name waits for warm hosts to release it. */
@@ -185,9 +236,11 @@ public record ImageNameRows(ReadContext context) {
   public boolean offers(String name, AssetOrBuilder asset) {
     Standing standing = new StandingRows(context).of(asset);
     return !exist()
-        || (!Standings.isHeld(standing)
-            && AssetCursor.OLDEST_FIRST.compare(Standings.place(asset, standing), floor(name))
-                >= 0);
+        || !(Standings.isHeld(standing) || isBelowFloor(name, Standings.place(asset, standing)));
+  }
+
+  boolean isBelowFloor(String name, AssetCursor place) {
+    return AssetCursor.OLDEST_FIRST.compare(place, floor(name)) < 0;
   }
 
   public void setFloor(String name, long rank, String assetId) {

@@ -21,15 +21,15 @@ import java.util.Optional;
  */
 public record StandingRows(ReadContext context) {
   /** The columns to select from {@code standings AS s} for {@link #fromRow}. */
-  public static final String COLUMNS = "s.rank, s.hold, s.arch";
+  public static final String COLUMNS = "s.rank, s.hold, s.arch, s.restored";
 
   /** The column {@code image} has the {@linkplain Standings#imageName name} of the asset. */
   public static final TableDefinition TABLE =
       TableDefinition.table(
           FormatFeature.IMAGE_NAMES,
           "standings",
-          "SELECT asset_id, type, image, rank, hold, arch FROM standings ORDER BY asset_id",
-          "TITIIt",
+          "SELECT asset_id, type, image, rank, hold, arch, restored FROM standings ORDER BY asset_id",
+          "TITIItI",
           """
           CREATE TABLE standings (
             asset_id TEXT NOT NULL PRIMARY KEY REFERENCES assets (id) ON DELETE CASCADE,
@@ -37,7 +37,8 @@ public record StandingRows(ReadContext context) {
             image TEXT NOT NULL,
             rank INTEGER NOT NULL,
             hold INTEGER NOT NULL,
-            arch TEXT
+            arch TEXT,
+            restored INTEGER NOT NULL
           ) STRICT, WITHOUT ROWID
           """,
           """
@@ -45,7 +46,7 @@ public record StandingRows(ReadContext context) {
           SELECT a.id, a.type,
             coalesce((SELECT value FROM asset_labels WHERE asset_id = a.id AND key = 'docker_image' AND a.type = 2
               AND NOT EXISTS (SELECT 1 FROM asset_labels WHERE asset_id = a.id AND key = 'assetmanagerd.scope' AND value <> 'docker_image')), ''),
-            min(a.created_at, %d) * %d + iif(a.type = 1 AND a.created_by = 'builderd', %d, 0), 0, NULL
+            min(a.created_at, %d) * %d + iif(a.type = 1 AND a.created_by = 'builderd', %d, 0), 0, NULL, 0
           FROM assets AS a WHERE a.type IN (1, 2) AND a.status <> 3
           """
               .formatted(
@@ -79,16 +80,37 @@ public record StandingRows(ReadContext context) {
                 .build());
   }
 
-  /** Returns the standings of those assets that have one, by their ids. */
+  /**
+   * Like {@link #find}, for those who cannot ask for the floor of the asset's name.
+   *
+   * @param asset with its labels
+   */
+  public Optional<Standing> described(AssetOrBuilder asset) {
+    String name = Standings.imageName(asset);
+    return find(asset)
+        .map(standing ->
+            standing.toBuilder()
+                .setOutdated(
+                    !name.isEmpty()
+                        && new ImageNameRows(context)
+                            .isBelowFloor(name, Standings.place(asset, standing)))
+                .build());
+  }
+
+  /** Describes those assets that have a standing, by their ids. */
   public Map<String, Standing> ofAll(List<Asset> assets) {
     Map<String, Standing> all = new HashMap<>();
-    assets.forEach(asset -> find(asset).ifPresent(standing -> all.put(asset.getId(), standing)));
+    assets.forEach(
+        asset -> described(asset).ifPresent(standing -> all.put(asset.getId(), standing)));
     return all;
   }
 
   public static Standing fromRow(Row row, int first) {
     Standing.Builder standing =
-        Standing.newBuilder().setRank(row.integer(first)).setHoldValue(row.small(first + 1));
+        Standing.newBuilder()
+            .setRank(row.integer(first))
+            .setHoldValue(row.small(first + 1))
+            .setRestored(row.small(first + 3) == 1);
     Optional.ofNullable(row.textOrNull(first + 2)).ifPresent(standing::setArch);
     return standing.build();
   }
@@ -101,13 +123,14 @@ public record StandingRows(ReadContext context) {
   public void put(AssetOrBuilder asset, StandingOrBuilder standing) {
     if (exist() && Standings.isRanked(asset.getType())) {
       context.sql.update(
-          "INSERT OR REPLACE INTO standings VALUES (?, ?, ?, ?, ?, ?)",
+          "INSERT OR REPLACE INTO standings VALUES (?, ?, ?, ?, ?, ?, ?)",
           asset.getId(),
           asset.getTypeValue(),
           Standings.imageName(asset),
           standing.getRank(),
           standing.getHoldValue(),
-          standing.hasArch() ? standing.getArch() : null);
+          standing.hasArch() ? standing.getArch() : null,
+          standing.getRestored() ? 1 : 0);
     }
   }
 

@@ -226,7 +226,7 @@ public final class ChangeCapture {
 
   private static Change.Builder withStanding(Change.Builder change, StandingRows standings) {
     if (change.getKind() == Change.Kind.KIND_ASSET) {
-      standings.find(change.getAsset()).ifPresent(change::setStanding);
+      standings.described(change.getAsset()).ifPresent(change::setStanding);
     }
     return change;
   }

@@ -22,7 +22,6 @@ import dev.assetmanagerd.registry.table.StandingRows;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -55,12 +54,13 @@ public record QueryResults(ReadContext context, Visibility visibility) {
 
   /** Finds the asset that an operator has chosen, unless it cannot be used or does not match. */
   public Optional<Asset> chosen(AssetQuery query, String arch) {
-    return ChannelRules.choosingFor(query)
+    return ChannelRules.choosingFor(query, arch).stream()
         .map(new ChannelRows(context.sql, context.formatLevel())::resolve)
-        .flatMap(id -> AssetRows.findUnlessDeleting(context.sql, id))
+        .flatMap(id -> AssetRows.findUnlessDeleting(context.sql, id).stream())
         .filter(asset -> asset.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .filter(query::matches)
-        .filter(asset -> Standings.fits(asset, new StandingRows(context).of(asset), arch));
+        .filter(asset -> Standings.fits(asset, new StandingRows(context).of(asset), arch))
+        .findFirst();
   }
 
   /** Lists the newest assets that are not held and pass a test, without their labels. */
@@ -100,7 +100,7 @@ public record QueryResults(ReadContext context, Visibility visibility) {
     boolean more =
         scan(
             query,
-            query.labels().keySet().equals(Set.of(Standings.IMAGE_LABEL)),
+            Standings.isForNameAlone(query),
             (bare, standing) -> {
               Asset asset = AssetRows.withLabels(context.sql, bare.toBuilder()).build();
               if (!Standings.answers(query, arch, asset, standing)) {
