@@ -8,7 +8,7 @@ import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.ProcessMemory;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.bench.Metald.Wait;
+import dev.assetmanagerd.clustertests.bench.TimedStarts.Wait;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.clustertests.network.Host;
 import java.io.IOException;
@@ -61,7 +61,7 @@ final class AgentBench {
           new LightHttp(
               host.apiAddress(),
               tls.map(SelfSignedTls::sockets).orElseGet(SocketFactory::getDefault));
-      return new Running(process, http, new Metald(http, agents.jails(host)));
+      return new Running(process, http, new TimedStarts(http, agents.jails(host)));
     }
 
     @Override
@@ -71,7 +71,7 @@ final class AgentBench {
     }
   }
 
-  private record Running(ChildProcess process, LightHttp http, Metald metald)
+  private record Running(ChildProcess process, LightHttp http, TimedStarts metald)
       implements AutoCloseable {
     double mib() {
       return new ProcessMemory(process.pid()).residentBytes() / (double) (1 << 20);
@@ -166,7 +166,7 @@ final class AgentBench {
     return new ComparedLoad("writes", load, null);
   }
 
-  private void compareStarts(Metald before, Metald now) throws Exception {
+  private void compareStarts(TimedStarts before, TimedStarts now) throws Exception {
     report.heading("metald's two queries, prepare and two leases at an agent");
     for (int i = 0; i < (quick ? 30 : 300); i++) {
       var _ = List.of(before.vm(), now.vm());

@@ -77,7 +77,7 @@ final class FleetWorkload {
   Result run(Duration time, double roundsPerSecond) throws Exception {
     TestCluster cluster = fleet.cluster();
     fleet.upload("kernel", AssetType.ASSET_TYPE_KERNEL, Map.of(), VmFleet.MIB);
-    fleet.upload("rootfs", AssetType.ASSET_TYPE_ROOTFS, Metald.IMAGE_LABELS, VmFleet.MIB);
+    fleet.upload("rootfs", AssetType.ASSET_TYPE_ROOTFS, TimedStarts.IMAGE_LABELS, VmFleet.MIB);
     ExecutorService threads = Executors.newCachedThreadPool();
     try (Agents agents = new Agents(cluster, fleet.directory.resolve("agents"), 0);
         ChildProcess agent = agents.startReal(agents.first())) {
@@ -139,7 +139,7 @@ final class FleetWorkload {
       pace.acquire();
       long begin = System.nanoTime();
       try (LightHttp http = new LightHttp(agent.apiAddress())) {
-        var _ = new Metald(http, jails).vm();
+        var _ = new TimedStarts(http, jails).vm();
       } catch (IOException | RuntimeException e) {
         fail("a call of metald", e);
       }

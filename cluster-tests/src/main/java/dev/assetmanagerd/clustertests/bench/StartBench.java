@@ -7,8 +7,8 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.clustertests.bench.Metald.Wait;
 import dev.assetmanagerd.clustertests.bench.PrepareBench.Image;
+import dev.assetmanagerd.clustertests.bench.TimedStarts.Wait;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
 import java.io.IOException;
@@ -98,11 +98,12 @@ final class StartBench {
     return cluster;
   }
 
-  /** Uploads the kernel and the root file system that {@link Metald} asks for. */
+  /** Uploads the kernel and the root file system that {@link TimedStarts} asks for. */
   static void uploadVm(TestCluster cluster, Path image) throws Exception {
     Node leader = cluster.leader();
     upload(leader, AssetType.ASSET_TYPE_KERNEL, Map.of(), new RandomContent(0, 10 << 20).open());
-    upload(leader, AssetType.ASSET_TYPE_ROOTFS, Metald.IMAGE_LABELS, Files.newInputStream(image));
+    upload(
+        leader, AssetType.ASSET_TYPE_ROOTFS, TimedStarts.IMAGE_LABELS, Files.newInputStream(image));
   }
 
   private static void upload(Node node, AssetType type, Map<String, String> labels, InputStream in)
@@ -127,7 +128,7 @@ final class StartBench {
     List<Wait> yardstick = new ArrayList<>();
     try (LightHttp node = new LightHttp(cluster.follower().apiAddress());
         LightHttp member = new LightHttp(etcd.follower())) {
-      Metald metald = new Metald(node, cluster.jailerDirectory());
+      TimedStarts metald = new TimedStarts(node, cluster.jailerDirectory());
       alternate(seconds, metald::vm, vms, () -> readsAndPut(member), yardstick);
     }
     String when = "first " + seconds + " s";
@@ -143,8 +144,8 @@ final class StartBench {
     try (LightHttp ourNode = new LightHttp(ours.follower().apiAddress());
         LightHttp oldNode = new LightHttp(old.follower().apiAddress());
         LightHttp member = new LightHttp(etcd.follower())) {
-      Metald atOurs = new Metald(ourNode, ours.jailerDirectory());
-      Metald atOld = new Metald(oldNode, old.jailerDirectory());
+      TimedStarts atOurs = new TimedStarts(ourNode, ours.jailerDirectory());
+      TimedStarts atOld = new TimedStarts(oldNode, old.jailerDirectory());
       for (int i = 0; i < (quick ? 100 : 500); i++) {
         var _ = List.of(atOurs.vm(), atOld.vm(), readsAndPut(member));
       }
@@ -196,7 +197,7 @@ final class StartBench {
   private void readyCopies(TestCluster cluster) throws Exception {
     Image small = new Image(400L << 20, 10);
     try (LightHttp node = new LightHttp(cluster.follower().apiAddress())) {
-      Metald metald = new Metald(node, cluster.jailerDirectory());
+      TimedStarts metald = new TimedStarts(node, cluster.jailerDirectory());
       for (Image image : quick ? List.of(small) : List.of(small, new Image(2L << 30, 10))) {
         List<String> id =
             List.of(PrepareBench.upload(cluster.leader(), "disk-" + image.bytes(), image).getId());

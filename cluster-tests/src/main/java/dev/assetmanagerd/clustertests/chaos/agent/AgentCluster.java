@@ -11,6 +11,7 @@ import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Uploads;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection;
 import dev.assetmanagerd.prefetch.v1.ListHostsRequest;
 import dev.assetmanagerd.prefetch.v1.PrefetchServiceGrpc;
 import io.grpc.StatusRuntimeException;
@@ -77,7 +78,7 @@ record AgentCluster(
 
   VmLifecycleLoad newVms() {
     return new VmLifecycleLoad(
-        new MetaldClient(agent.uri(), pace), leases, nodes.jailerDirectory(), checksums);
+        new MetaldConnection(agent.uri(), pace), leases, nodes.jailerDirectory(), checksums);
   }
 
   /** Waits until the agent has reported, and returns its node. */

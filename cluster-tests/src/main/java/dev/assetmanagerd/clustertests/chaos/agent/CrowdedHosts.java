@@ -13,11 +13,12 @@ import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.ListChannelsRequest;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.Node;
-import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Failure;
 import dev.assetmanagerd.clustertests.client.AssetClient;
 import dev.assetmanagerd.clustertests.client.CallFailedException;
 import dev.assetmanagerd.clustertests.client.LeaseLists;
 import dev.assetmanagerd.clustertests.client.Uploads;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection.Failure;
 import dev.assetmanagerd.lease.v1.Lease;
 import dev.assetmanagerd.prefetch.v1.Host;
 import java.io.ByteArrayInputStream;
@@ -36,7 +37,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
@@ -177,8 +177,8 @@ final class CrowdedHosts implements AutoCloseable {
     }
   }
 
-  private MetaldClient client(AgentProcess agent) {
-    return new MetaldClient(agent.uri(), cluster.pace());
+  private MetaldConnection client(AgentProcess agent) {
+    return new MetaldConnection(agent.uri(), cluster.pace());
   }
 
   private String anyImage() {
@@ -209,9 +209,8 @@ final class CrowdedHosts implements AutoCloseable {
   }
 
   private Optional<Vm> start(VmHost host, String image) {
-    String name = "vm-" + UUID.randomUUID();
     try {
-      var _ = host.vms().prepare(name, List.of(image));
+      String name = host.vms().prepare(List.of(image));
       Optional<Vm> vm = host.vms().acquire(name, image).map(lease -> new Vm(host, image, lease));
       vm.ifPresent(running::add);
       return vm;

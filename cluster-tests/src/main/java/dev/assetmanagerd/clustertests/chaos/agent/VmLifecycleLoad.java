@@ -4,47 +4,43 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.common.hash.Hashing;
 import com.google.common.io.MoreFiles;
-import com.google.common.io.RecursiveDeleteOption;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.Message;
-import dev.assetmanagerd.api.v1.AcquireAssetRequest;
-import dev.assetmanagerd.api.v1.AcquireAssetResponse;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.BuildOptions;
-import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
-import dev.assetmanagerd.api.v1.PrepareAssetsResponse;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsResponse;
-import dev.assetmanagerd.api.v1.ReleaseAssetRequest;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.base.Threads;
-import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Answer;
-import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Failure;
 import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection.Answer;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection.Failure;
+import dev.assetmanagerd.clustertests.metald.MetaldStandIn;
+import dev.assetmanagerd.clustertests.metald.MetaldStandIn.Vm;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAccumulator;
 import java.util.concurrent.atomic.LongAdder;
 
 /** Runs whole VM lives for one scenario, and records what goes wrong. One thread controls it. */
 final class VmLifecycleLoad {
-  static final Map<String, String> IMAGE_LABELS = Map.of("docker_image", "example/app:1");
+  private static final String IMAGE = "example/app:1";
+  static final Map<String, String> IMAGE_LABELS = Map.of("docker_image", IMAGE);
 
   private static final Duration INTERVAL = Duration.ofMillis(300);
   private static final Duration BOOT = Duration.ofMillis(200);
@@ -61,7 +57,8 @@ final class VmLifecycleLoad {
   /** Wrong bytes and wrong answers. */
   final Queue<String> wrong = new ConcurrentLinkedQueue<>();
 
-  private final MetaldClient client;
+  private final MetaldConnection client;
+  private final MetaldStandIn metald;
   private final VmLeases leases;
   private final Path jails;
   private final Map<String, String> checksums;
@@ -76,8 +73,10 @@ final class VmLifecycleLoad {
   /**
    * @param checksums of the kernel and the root file system, by their ids
    */
-  VmLifecycleLoad(MetaldClient client, VmLeases leases, Path jails, Map<String, String> checksums) {
+  VmLifecycleLoad(
+      MetaldConnection client, VmLeases leases, Path jails, Map<String, String> checksums) {
     this.client = client;
+    this.metald = new MetaldStandIn((method, request) -> call(method, request).body(), jails);
     this.leases = leases;
     this.jails = jails;
     this.checksums = checksums;
@@ -134,13 +133,12 @@ final class VmLifecycleLoad {
             "vm",
             () -> {
               try {
-                String vm = "vm-" + UUID.randomUUID();
-                List<String> ids = List.of(firstMatch(queryKernel()), firstMatch(queryImage()));
-                var _ = prepare(vm, ids);
+                Vm vm = metald.create(IMAGE);
+                checkAndRemove(vm);
                 boot.run();
                 List<String> held = new ArrayList<>();
-                for (String id : ids) {
-                  acquire(vm, id).ifPresent(held::add);
+                for (String id : vm.files().keySet()) {
+                  acquire(vm.id(), id).ifPresent(held::add);
                 }
                 pause(UPTIME);
                 held.forEach(this::release);
@@ -159,73 +157,57 @@ final class VmLifecycleLoad {
   /** Returns the calls that a VM waits for, to be made one by one. */
   List<Callable<Answer>> startPath() {
     return List.of(
-        this::queryKernel,
-        this::queryImage,
-        () -> prepare("vm-" + UUID.randomUUID(), List.copyOf(checksums.keySet())));
+        () ->
+            answerTo(one -> {
+              var _ = one.findKernel();
+            }),
+        () ->
+            answerTo(one -> {
+              var _ = one.findImage(IMAGE);
+            }),
+        () -> answerTo(one -> checkAndRemove(one.prepare(List.copyOf(checksums.keySet())))));
   }
 
-  private Answer queryKernel() throws IOException {
-    return query(AssetType.ASSET_TYPE_KERNEL, Map.of());
+  private interface OneCall {
+    void make(MetaldStandIn metald) throws IOException;
   }
 
-  private Answer queryImage() throws IOException {
-    return query(AssetType.ASSET_TYPE_ROOTFS, IMAGE_LABELS);
+  private Answer answerTo(OneCall step) throws IOException {
+    AtomicReference<Answer> last = new AtomicReference<>();
+    step.make(
+        new MetaldStandIn(
+            (method, request) -> {
+              Answer answer = call(method, request);
+              last.set(answer);
+              return answer.body();
+            },
+            jails));
+    return Objects.requireNonNull(last.get());
   }
 
-  private Answer query(AssetType type, Map<String, String> labels) throws IOException {
-    Answer answer =
-        call(
-            "QueryAssets",
-            QueryAssetsRequest.newBuilder()
-                .setType(type)
-                .putAllLabelSelector(labels)
-                .setBuildOptions(
-                    BuildOptions.newBuilder().setEnableAutoBuild(true).setWaitForCompletion(true))
-                .build());
-    List<Asset> found = QueryAssetsResponse.parseFrom(answer.body()).getAssetsList();
-    if (found.size() != 1 || found.getFirst().getType() != type) {
-      wrong.add("a query for " + type + " finds " + found);
-    }
-    return answer;
+  /** Prepares and checks the files of a new VM, and returns its id. */
+  String prepare(List<String> ids) throws IOException {
+    Vm vm = metald.prepare(ids);
+    checkAndRemove(vm);
+    return vm.id();
   }
 
-  private static String firstMatch(Answer query) throws IOException {
-    return QueryAssetsResponse.parseFrom(query.body()).getAssets(0).getId();
-  }
-
-  Answer prepare(String vm, List<String> ids) throws IOException {
-    Path root = Files.createDirectories(jails.resolve(vm));
-    Answer answer =
-        call(
-            "PrepareAssets",
-            PrepareAssetsRequest.newBuilder()
-                .addAllAssetIds(ids)
-                .setTargetPath(root.toString())
-                .setPreparedFor(vm)
-                .build());
-    PrepareAssetsResponse files = PrepareAssetsResponse.parseFrom(answer.body());
-    for (String id : ids) {
-      Path file = Path.of(files.getAssetPathsOrThrow(id));
+  private void checkAndRemove(Vm vm) throws IOException {
+    for (Map.Entry<String, Path> entry : vm.files().entrySet()) {
+      String id = entry.getKey();
+      Path file = entry.getValue();
       String checksum = MoreFiles.asByteSource(file).hash(Hashing.sha256()).toString();
-      if (!file.startsWith(root) || !checksum.equals(checksums.get(id))) {
+      if (!file.startsWith(vm.root()) || !checksum.equals(checksums.get(id))) {
         wrong.add("%s is not the file of %s; its checksum is %s".formatted(file, id, checksum));
       }
     }
-    MoreFiles.deleteRecursively(root, RecursiveDeleteOption.ALLOW_INSECURE);
-    return answer;
+    metald.delete(vm, List.of());
   }
 
   /** metald only logs a failure of this call, and of the release. */
   Optional<String> acquire(String vm, String id) throws IOException {
-    AcquireAssetRequest request =
-        AcquireAssetRequest.newBuilder()
-            .setAssetId(id)
-            .setAcquiredBy(vm)
-            .setTtlSeconds(Duration.ofDays(1).toSeconds())
-            .build();
     try {
-      return Optional.of(
-          AcquireAssetResponse.parseFrom(call("AcquireAsset", request).body()).getLeaseId());
+      return Optional.of(metald.acquire(vm, id));
     } catch (Failure e) {
       failures.add(e);
       if (!e.says("nothing was changed")) {
@@ -239,20 +221,28 @@ final class VmLifecycleLoad {
 
   void release(String lease) {
     try {
-      var _ = call("ReleaseAsset", ReleaseAssetRequest.newBuilder().setLeaseId(lease).build());
+      metald.release(lease);
     } catch (Failure e) {
       failures.add(e);
       leases.releaseFailed(lease);
+    } catch (IOException e) {
+      wrong.add(e.toString());
     }
   }
 
-  private Answer call(String method, Message request) throws Failure {
+  private Answer call(String method, Message request) throws IOException {
     calls.increment();
     long begin = System.nanoTime();
     Answer answer = client.call(method, request);
     slowestNanos.accumulate(System.nanoTime() - begin);
     answer.headers().firstValue("assetmanager-replayed").ifPresent(any -> replayed.increment());
     answer.headers().firstValue("assetmanager-offline").ifPresent(any -> offline.increment());
+    if (request instanceof QueryAssetsRequest query) {
+      List<Asset> found = QueryAssetsResponse.parseFrom(answer.body()).getAssetsList();
+      if (found.size() != 1 || found.getFirst().getType() != query.getType()) {
+        wrong.add("a query for " + query.getType() + " finds " + found);
+      }
+    }
     return answer;
   }
 

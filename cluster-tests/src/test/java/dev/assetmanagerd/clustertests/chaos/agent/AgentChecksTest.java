@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Empty;
 import com.sun.net.httpserver.HttpServer;
-import dev.assetmanagerd.clustertests.chaos.agent.MetaldClient.Failure;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.nemesis.MachineSlowdown;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection;
+import dev.assetmanagerd.clustertests.metald.MetaldConnection.Failure;
 import dev.assetmanagerd.lease.v1.Lease;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -36,7 +37,7 @@ class AgentChecksTest {
     server.start();
     try {
       URI uri = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
-      MetaldClient client = new MetaldClient(uri, new MachineSlowdown(10));
+      MetaldConnection client = new MetaldConnection(uri, new MachineSlowdown(10));
       var _ = client.call("AcquireAsset", Empty.getDefaultInstance());
 
       assertThatThrownBy(() -> client.call("AcquireAsset", Empty.getDefaultInstance()))

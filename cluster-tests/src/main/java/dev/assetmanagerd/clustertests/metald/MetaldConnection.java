@@ -1,4 +1,4 @@
-package dev.assetmanagerd.clustertests.chaos.agent;
+package dev.assetmanagerd.clustertests.metald;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -12,6 +12,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 
@@ -20,8 +21,7 @@ import java.time.Duration;
  * Like Go's client, the JDK's drops an idle connection that was closed, and never repeats a POST
  * that it has written. Thread-safe.
  */
-public final class MetaldClient {
-  private static final String SERVICE = "/deploy.assetmanagerd.v1.AssetManagerService/";
+public final class MetaldConnection {
   private static final Duration HEADER_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(30);
 
@@ -32,13 +32,13 @@ public final class MetaldClient {
   public static final class Failure extends IOException {
     private static final long serialVersionUID = 1L;
 
-    final long begin;
-    final long end = System.nanoTime();
+    public final long begin;
+    public final long end = System.nanoTime();
 
     /** False if the connection broke or the time was up. */
-    final boolean answered;
+    public final boolean answered;
 
-    Failure(String method, long begin, boolean answered, String why) {
+    public Failure(String method, long begin, boolean answered, String why) {
       super(
           "%s at %s, after %d ms: %s"
               .formatted(
@@ -50,7 +50,7 @@ public final class MetaldClient {
       this.answered = answered;
     }
 
-    boolean says(String words) {
+    public boolean says(String words) {
       return String.valueOf(getMessage()).contains(words);
     }
   }
@@ -61,19 +61,26 @@ public final class MetaldClient {
   private final MachineSlowdown pace;
 
   /** The pace stretches metald's timeouts. */
-  public MetaldClient(URI agent, MachineSlowdown pace) {
+  public MetaldConnection(URI agent, MachineSlowdown pace) {
     this.agent = agent;
     this.pace = pace;
+  }
+
+  /** Returns the stand-in that calls over this connection. */
+  public MetaldStandIn standIn(Path jails) {
+    return new MetaldStandIn((method, request) -> call(method, request).body(), jails);
   }
 
   /** Calls a method of the asset service once. */
   public Answer call(String method, Message message) throws Failure {
     HttpRequest request =
-        HttpRequest.newBuilder(agent.resolve(SERVICE + method))
+        HttpRequest.newBuilder(agent.resolve(MetaldStandIn.SERVICE + method))
             .timeout(pace.stretch(HEADER_TIMEOUT))
             .header("User-Agent", "connect-go/1.18.1 (go1.24.4)")
             .header("Content-Type", "application/proto")
             .header("Connect-Protocol-Version", "1")
+            .header("X-Tenant-ID", MetaldStandIn.TENANT)
+            .header("X-Customer-ID", MetaldStandIn.TENANT)
             .POST(HttpRequest.BodyPublishers.ofByteArray(message.toByteArray()))
             .build();
     long begin = System.nanoTime();
