@@ -83,7 +83,7 @@ stage_lint() {
   deploy/prometheus/check
   deploy/grafana/check
   deploy/ansible/check
-  shellcheck -x assetmanagerd deploy/launcher/archives.sh .ci/* proto/generate-* cluster-tests/clients/{run-examples.sh,vmm} cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,postgres-life} \
+  shellcheck -x assetmanagerd deploy/launcher/archives.sh .ci/* proto/generate-* cluster-tests/clients/{run-examples.sh,vmm} cluster-tests/pull/{fetch-debian,fetch-postgres,make-programs,make-web-image,postgres-life} \
     lib/host/src/main/resources/dev/assetmanagerd/rootfs/init.sh deploy/package/src/root/usr/lib/assetmanagerd/before-stop \
     docs/examples/{upload-debian-kernel,qemu-vm,firecracker-tour,firecracker-vm,start-agents} deploy/container/check deploy/site/build deploy/release \
     cluster-tests/nfs/{run,client.sh,nodes.sh} cluster-tests/fixtures/{common,make-recoveries}.sh

@@ -92,7 +92,7 @@ final class InterruptedBuildTest {
   @Order(1)
   void fiveHundredQueriesStartOneBuildThatSurvivesTheLeadersDeath() throws Exception {
     builderd.uploadTo(cluster.nodes());
-    builderd.behave(now -> now.setDurationMillis(12_000));
+    builderd.behave(now -> now.setDurationMillis(12_000).setResult(Result.RESULT_UPLOADED));
 
     List<CompletableFuture<QueryAssetsResponse>> calls =
         WaitingQueries.start(

@@ -9,6 +9,7 @@ import dev.assetmanagerd.clustertests.builderd.v1.GetCountsRequest;
 import dev.assetmanagerd.clustertests.builderd.v1.GetCountsResponse;
 import dev.assetmanagerd.clustertests.builderd.v1.StandInControlGrpc;
 import dev.assetmanagerd.clustertests.builderd.v1.StandInControlGrpc.StandInControlBlockingStub;
+import dev.assetmanagerd.clustertests.builderd.v1.UploadSamplesRequest;
 import dev.assetmanagerd.s3server.FreePorts;
 import dev.assetmanagerd.s3server.TestJvm;
 import io.grpc.ManagedChannel;
@@ -80,6 +81,14 @@ public final class BuilderdStandIn implements AutoCloseable {
   public void uploadTo(List<Node> nodes) {
     behave(
         now -> now.clearUploadTo().addAllUploadTo(nodes.stream().map(Node::apiAddress).toList()));
+  }
+
+  /** Makes it upload its samples, as builderd does at each start. */
+  public void uploadSamples() {
+    var _ =
+        control()
+            .withDeadlineAfter(START_MAX)
+            .uploadSamples(UploadSamplesRequest.getDefaultInstance());
   }
 
   /** Returns the stand-in's own counts. */

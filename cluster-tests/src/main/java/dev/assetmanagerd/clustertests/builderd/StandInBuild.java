@@ -1,8 +1,13 @@
 package dev.assetmanagerd.clustertests.builderd;
 
+import com.google.common.hash.Hashing;
+import com.google.common.io.ByteSource;
+import com.google.common.io.MoreFiles;
 import dev.assetmanagerd.builderd.v1.BuildConfig;
 import dev.assetmanagerd.builderd.v1.BuildJob;
 import dev.assetmanagerd.builderd.v1.BuildState;
+import dev.assetmanagerd.builderd.v1.ImageMetadata;
+import dev.assetmanagerd.clustertests.builderd.v1.Behaviour;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,6 +15,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.List;
 
 /** One build of the stand-in. Thread-safe. */
 final class StandInBuild {
@@ -18,7 +24,7 @@ final class StandInBuild {
   private final String id;
   private final BuildConfig config;
   private final String key;
-  private final long durationMillis;
+  private final Behaviour behaviour;
   private final long startedNanos = System.nanoTime();
   private BuildState state = BuildState.BUILD_STATE_BUILDING;
   private String error = "";
@@ -26,11 +32,11 @@ final class StandInBuild {
   private long size;
   private String checksum = "";
 
-  StandInBuild(String id, BuildConfig config, String key, long durationMillis) {
+  StandInBuild(String id, BuildConfig config, String key, Behaviour behaviour) {
     this.id = id;
     this.config = config;
     this.key = key;
-    this.durationMillis = durationMillis;
+    this.behaviour = behaviour;
   }
 
   String id() {
@@ -51,7 +57,7 @@ final class StandInBuild {
   }
 
   long durationMillis() {
-    return durationMillis;
+    return behaviour.getDurationMillis();
   }
 
   synchronized BuildState state() {
@@ -67,35 +73,50 @@ final class StandInBuild {
     error = why;
   }
 
-  /** Returns the artifact's bytes, which differ from build to build. */
-  RandomContent artifact(long bytes) {
-    return new RandomContent(
-        image().hashCode() * 31L + id.hashCode(), bytes == 0 ? DEFAULT_BYTES : bytes);
+  /** Returns the artifact's bytes. Unless a file is given, they differ from build to build. */
+  ByteSource artifact() {
+    if (!behaviour.getArtifactFile().isEmpty()) {
+      return MoreFiles.asByteSource(Path.of(behaviour.getArtifactFile()));
+    }
+    long bytes = behaviour.getArtifactBytes();
+    return random(image() + id, bytes == 0 ? DEFAULT_BYTES : bytes);
+  }
+
+  static ByteSource random(String seed, long bytes) {
+    return new ByteSource() {
+      @Override
+      public InputStream openStream() {
+        return new RandomContent(seed.hashCode(), bytes).open();
+      }
+    };
   }
 
   /** Writes the artifact atomically into the nodes' blob store. */
-  synchronized void leaveIn(String store, long bytes) {
-    RandomContent artifact = artifact(bytes);
+  synchronized void leaveIn(String store) {
+    ByteSource artifact = artifact();
     Path target = Path.of(store).resolve("builds").resolve(id + ".ext4");
-    try (InputStream content = artifact.open()) {
+    try (InputStream content = artifact.openStream()) {
       Path directory = Files.createDirectories(target.resolveSibling(""));
       Path part = directory.resolve(id + ".part");
       Files.copy(content, part, StandardCopyOption.REPLACE_EXISTING);
       Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+      size = artifact.size();
+      checksum = artifact.hash(Hashing.sha256()).toString();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     path = target.toString();
-    size = artifact.size();
-    checksum = artifact.sha256();
   }
 
   synchronized BuildJob job() {
     long elapsedMillis = (System.nanoTime() - startedNanos) / 1_000_000;
     boolean done = state == BuildState.BUILD_STATE_COMPLETED;
-    int percent = (int) Math.min(99, elapsedMillis * 100 / Math.max(1, durationMillis));
-    return BuildJob.newBuilder()
-        .setBuildId(id)
+    int percent = (int) Math.min(99, elapsedMillis * 100 / Math.max(1, durationMillis()));
+    BuildJob.Builder job = BuildJob.newBuilder();
+    if (done) {
+      job.setImageMetadata(container());
+    }
+    return job.setBuildId(id)
         .setState(state)
         .setRootfsPath(path)
         .setRootfsSizeBytes(size)
@@ -103,6 +124,18 @@ final class StandInBuild {
         .setErrorMessage(error)
         .setProgressPercent(done ? 100 : percent)
         .setCurrentStep(percent < 50 ? "extracting" : "packing")
+        .build();
+  }
+
+  /** Describes the container of pull/make-web-image. builderd's ports have no protocol. */
+  private ImageMetadata container() {
+    return ImageMetadata.newBuilder()
+        .setOriginalImage(image())
+        .addEntrypoint("/bin/busybox")
+        .addAllCommand(List.of("httpd", "-f", "-p", "8000"))
+        .setWorkingDir("/www")
+        .putEnv("MODE", "production")
+        .addExposedPorts("8000")
         .build();
   }
 }

@@ -62,9 +62,7 @@ final class StandInBuilds {
     if (before != null && !requestKey.isEmpty() && !behaviour.getIgnoresKeys()) {
       return before;
     }
-    StandInBuild build =
-        new StandInBuild(
-            "build-" + nextId++, config, key(requestKey), behaviour.getDurationMillis());
+    StandInBuild build = new StandInBuild("build-" + nextId++, config, key(requestKey), behaviour);
     builds.put(build.id(), build);
     buildsByRequest.put(requestKey, build.id());
     countBuild(ofImage(config), running(build, true));
@@ -111,12 +109,18 @@ final class StandInBuilds {
     }
     try {
       switch (now.getResult()) {
+        case RESULT_UPLOADED_ONCE -> {
+          build.complete();
+          if (new ArtifactUpload(now).once(build)) {
+            countUpload();
+          }
+        }
         case RESULT_UPLOADED -> upload(build, now);
         case RESULT_UPLOADED_TWICE -> {
           upload(build, now);
           upload(build, now);
         }
-        case RESULT_LEFT_IN_STORE -> build.leaveIn(now.getStore(), now.getArtifactBytes());
+        case RESULT_LEFT_IN_STORE -> build.leaveIn(now.getStore());
         case RESULT_UPLOADED_LATE -> {
           var _ = threads.schedule(() -> upload(build, now), LATE_MILLIS, TimeUnit.MILLISECONDS);
         }
@@ -130,7 +134,7 @@ final class StandInBuilds {
   }
 
   private void upload(StandInBuild build, Behaviour now) {
-    new ArtifactUpload(now).run(build);
+    new ArtifactUpload(now).untilAccepted(build);
     countUpload();
   }
 

@@ -7,6 +7,8 @@ import dev.assetmanagerd.clustertests.builderd.v1.GetCountsRequest;
 import dev.assetmanagerd.clustertests.builderd.v1.GetCountsResponse;
 import dev.assetmanagerd.clustertests.builderd.v1.SetBehaviourResponse;
 import dev.assetmanagerd.clustertests.builderd.v1.StandInControlGrpc;
+import dev.assetmanagerd.clustertests.builderd.v1.UploadSamplesRequest;
+import dev.assetmanagerd.clustertests.builderd.v1.UploadSamplesResponse;
 import io.grpc.stub.StreamObserver;
 
 /** The calls with which tests control the stand-in. */
@@ -27,6 +29,14 @@ final class StandInControlService extends StandInControlGrpc.StandInControlImplB
   @Override
   public void getCounts(GetCountsRequest request, StreamObserver<GetCountsResponse> response) {
     response.onNext(builds.counts());
+    response.onCompleted();
+  }
+
+  @Override
+  public void uploadSamples(
+      UploadSamplesRequest request, StreamObserver<UploadSamplesResponse> response) {
+    new ArtifactUpload(builds.behaviour()).samples();
+    response.onNext(UploadSamplesResponse.getDefaultInstance());
     response.onCompleted();
   }
 

@@ -31,6 +31,9 @@ public final class StandInMain {
             .setDurationMillis(DEFAULT_DURATION_MILLIS)
             .addAllUploadTo(Arrays.asList(args).subList(1, args.length))
             .build();
+    if (behaviour.getUploadToCount() > 0) {
+      new ArtifactUpload(behaviour).samples();
+    }
     Server server = server(Integer.parseInt(args[0]), new StandInBuilds(behaviour));
     server.start().join();
     System.out.println("builderd's stand-in listens on " + server.activeLocalPort());

@@ -48,7 +48,7 @@ final class StandInService extends BuilderServiceGrpc.BuilderServiceImplBase {
         response.onNext(
             CreateBuildResponse.newBuilder()
                 .setBuildId(builds.take(config, RequestKeys.current()))
-                .setState(BuildState.BUILD_STATE_PENDING)
+                .setState(BuildState.BUILD_STATE_BUILDING)
                 .build());
         response.onCompleted();
       }

@@ -117,6 +117,7 @@ final class ExternalServiceFaults {
   private static Behaviour.Builder usual(Behaviour.Builder now) {
     return Behaviour.newBuilder()
         .addAllUploadTo(now.getUploadToList())
-        .setDurationMillis(BUILD_MILLIS);
+        .setDurationMillis(BUILD_MILLIS)
+        .setResult(Result.RESULT_UPLOADED);
   }
 }

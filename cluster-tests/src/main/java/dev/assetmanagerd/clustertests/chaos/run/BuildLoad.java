@@ -4,6 +4,7 @@ import dev.assetmanagerd.api.v1.QueryAssetsResponse;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.builderd.BuilderdStandIn;
 import dev.assetmanagerd.clustertests.builderd.v1.Behaviour;
+import dev.assetmanagerd.clustertests.builderd.v1.Behaviour.Result;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict;
 import dev.assetmanagerd.clustertests.chaos.check.Verdict.Finding;
 import dev.assetmanagerd.clustertests.client.WaitingQueries;
@@ -54,7 +55,7 @@ final class BuildLoad implements AutoCloseable {
 
   private void begin(BuilderdStandIn idle) {
     idle.uploadTo(cluster.nodes());
-    idle.behave(now -> now.setDurationMillis(BUILD_MILLIS));
+    idle.behave(now -> now.setDurationMillis(BUILD_MILLIS).setResult(Result.RESULT_UPLOADED));
     var _ = timer.scheduleWithFixedDelay(this::ask, 0, EVERY_MILLIS, TimeUnit.MILLISECONDS);
   }
 
@@ -78,7 +79,8 @@ final class BuildLoad implements AutoCloseable {
     well.behave(now ->
         Behaviour.newBuilder()
             .addAllUploadTo(now.getUploadToList())
-            .setDurationMillis(BUILD_MILLIS));
+            .setDurationMillis(BUILD_MILLIS)
+            .setResult(Result.RESULT_UPLOADED));
     List<Finding> missing = new ArrayList<>();
     // The clients collect unused images. Building them again one by one would take minutes.
     Map<String, CompletableFuture<QueryAssetsResponse>> answers = new HashMap<>();
