@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 public record KernelInspection(RegistryAccess registry, AssetContentDetector contents)
     implements LeaderJob {
   private static final Logger log = LoggerFactory.getLogger(KernelInspection.class);
-  private static final Duration INTERVAL = Duration.ofSeconds(30);
+  private static final Duration INTERVAL = Duration.ofSeconds(5);
   private static final int PAGE = 100;
 
   public static void start(NodeContext node, AssetContentDetector contents) {

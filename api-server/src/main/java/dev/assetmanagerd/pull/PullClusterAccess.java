@@ -140,7 +140,9 @@ record PullClusterAccess(
     Built built = built(asset).build();
     String name = Standings.imageName(asset);
     if (!name.isEmpty()
-        && name.equals(request.getMetadata().getLabelsOrDefault(Standings.IMAGE_LABEL, ""))
+        && name.equals(
+            Standings.imageName(
+                asset.toBuilder().clearLabels().putAllLabels(request.getMetadata().getLabelsMap())))
         && registry.<Boolean>readLocal(view -> view.has(FormatFeature.IMAGE_NAMES))) {
       Command.Builder release =
           Command.newBuilder()

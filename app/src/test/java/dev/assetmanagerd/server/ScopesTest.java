@@ -318,6 +318,21 @@ class ScopesTest {
   }
 
   @Test
+  void teamCannotMakeItsImageTheOneOfAllVms() throws Exception {
+    String shipping =
+        "asset upload " + file() + " --type rootfs --id teams-shop --label docker_image=shop:1";
+    upload("root", "public-shop --type rootfs --label docker_image=shop:1");
+    assertThat(as("web", 0, shipping))
+        .contains("metald will not get this asset", "belongs to a scope");
+
+    as("root", 0, "asset label teams-shop --remove assetmanagerd.scope");
+    as("root", 0, "image rollback shop:1");
+    as("web", 0, shipping);
+    assertThat(query("'label_selector': {'docker_image': 'shop:1'}"))
+        .containsExactly("public-shop");
+  }
+
+  @Test
   void recommendedKernelIsSharedOrOfTheImagesTeam() throws Exception {
     upload("api", "z-kernel-of-api --type kernel");
     upload("root", "needs-kernel --type rootfs --label team=db");

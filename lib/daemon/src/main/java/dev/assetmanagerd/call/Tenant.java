@@ -5,7 +5,7 @@ import io.grpc.Metadata;
 
 /**
  * For whom a caller says that it acts, in the headers that metald sends. Nothing proves it, so it
- * only labels builds, and gives no rights.
+ * only labels builds, and gives the caller no rights.
  *
  * @param id may be empty
  * @param customerId may be empty

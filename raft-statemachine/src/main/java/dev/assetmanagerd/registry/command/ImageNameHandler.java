@@ -101,7 +101,9 @@ public record ImageNameHandler(Transaction tx) {
                 ? "belongs to a scope, so metald does not get it"
                 : own.equals(name)
                     ? ""
-                    : "has the name \"" + own + "\"; upload it again under the new name";
+                    : "has the name \""
+                        + own
+                        + "\"; an asset has only one, so first remove its label docker_image";
     if (!problem.isEmpty()) {
       return Rejections.rejected(
           Rule.RULE_WRONG_TARGET, "asset_id", "the asset \"" + asset.getId() + "\" " + problem);

@@ -48,7 +48,11 @@ public record ScopeRules(Transaction tx, AccessScope scope) {
       // The caller could upload the asset again to the same effect.
       case RELEASE_IMAGE ->
           unless(command.getReleaseImage().getPulled(), "", "releasing an image")
-              .or(() -> asset("asset_id", command.getReleaseImage().getAssetId(), scope::covers));
+              .or(() ->
+                  asset(
+                      "asset_id",
+                      command.getReleaseImage().getAssetId(),
+                      asset -> scope.covers(asset) && scope.isMarked(asset.getLabelsMap())));
       case CHANGE_LABELS -> first(command.getChangeLabels().getEditsList(), this::relabel);
       case ADD_SIGNATURE ->
           asset("asset_id", command.getAddSignature().getAssetId(), scope::covers);
