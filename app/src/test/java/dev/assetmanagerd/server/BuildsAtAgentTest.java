@@ -76,11 +76,23 @@ class BuildsAtAgentTest extends HostFixture {
         .formatted(image, force ? "\"force_rebuild\": \"true\"" : "");
   }
 
-  /** Uploads the result of the next build, once the leader has recorded its id. */
-  private void uploadResult(TestServer<?> server, String token) throws Exception {
+  private record Started(BuildConfig config, String id) {}
+
+  /** Returns the next build, once the leader has recorded its id. */
+  private Started nextBuild() throws Exception {
     BuildConfig build = builds.take();
     String id = "b-" + number.get();
     soon(() -> assertThat(node.run("build", "list", "-o", "json")).contains('"' + id + '"'));
+    return new Started(build, id);
+  }
+
+  private void uploadResult(TestServer<?> server, String token) throws Exception {
+    uploadResult(nextBuild(), server, token);
+  }
+
+  private void uploadResult(Started started, TestServer<?> server, String token) throws Exception {
+    BuildConfig build = started.config();
+    String id = started.id();
     var metadata =
         UploadAssetMetadata.newBuilder()
             .setId(build.getSuggestedAssetId())
@@ -161,12 +173,15 @@ class BuildsAtAgentTest extends HostFixture {
     upload("good", 100, named);
 
     node.run("image", "rebuild", "late:1", "--no-wait");
-    soon(() -> assertThat(builds).isNotEmpty());
-    soon(() ->
-        assertThat(node.run("build", "list", "-o", "json")).contains("\"b-" + number.get() + '"'));
+    Started overtaken = nextBuild();
     upload("hotfix", 100, named);
-    uploadResult(node, "");
+    node.run("image", "rebuild", "late:1", "--no-wait");
+    Started wanted = nextBuild();
+    uploadResult(overtaken, node, "");
     assertThat(current.call()).isEqualTo("hotfix");
+    uploadResult(wanted, node, "");
+    assertThat(current.call()).isEqualTo(wanted.config().getSuggestedAssetId());
+    node.run("image", "rollback", "late:1");
 
     node.run("image", "rebuild", "late:1", "--no-wait");
     node.run("image", "rollback", "late:1");

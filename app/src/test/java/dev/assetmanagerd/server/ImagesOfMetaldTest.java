@@ -113,6 +113,12 @@ final class ImagesOfMetaldTest extends HostFixture {
                     "{\"name\": \"metald/kernel\", \"assetId\": \"own\"}")
                 .body())
         .contains("failed_precondition", "metald/kernel/" + (arm ? "arm64" : "amd64"));
+    assertThat(
+            node.call(
+                    "assetmanagerd.channel.v1.ChannelService/MoveChannel",
+                    "{\"name\": \"metald/kernel/x86_64\", \"assetId\": \"own\"}")
+                .body())
+        .contains("invalid_argument", "metald/kernel/amd64");
     node.run("channel", "move", "metald/kernel/" + (arm ? "arm64" : "amd64"), "bundled-2");
     assertAnswerOutlastsOutage(agent, KERNEL, "bundled-2", "own", "bundled-1");
     assertThat(

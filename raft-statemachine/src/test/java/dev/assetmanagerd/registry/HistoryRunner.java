@@ -12,17 +12,20 @@ import dev.assetmanagerd.registry.table.ChannelRows;
 import dev.assetmanagerd.registry.table.RegistryCounters;
 import dev.assetmanagerd.registry.table.vm.RecoveryRecordRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.watch.v1.Change;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 
@@ -75,6 +78,7 @@ final class HistoryRunner implements AutoCloseable {
     Path copy = directory.resolve("copy");
     Model model = new Model();
     WatchedVms watched = new WatchedVms();
+    Set<String> watchedIds = new HashSet<>();
     Map<String, Outcome> firstReplies = new HashMap<>();
     List<List<Outcome>> outcomesOfOne = new ArrayList<>();
     for (int i = 0; i < entries.size(); i++) {
@@ -96,6 +100,18 @@ final class HistoryRunner implements AutoCloseable {
           "the blobs that no backup lists after entry " + i,
           besideOne.texts("SELECT location FROM unlisted_blobs ORDER BY location"),
           model.vms.unlisted.stream().sorted().toList());
+      for (Change change : one.writer().changes().orElseThrow()) {
+        if (change.getKind() == Change.Kind.KIND_ASSET) {
+          boolean wasThere =
+              change.getAction() == Change.Action.ACTION_REMOVED
+                  ? watchedIds.remove(change.getId())
+                  : !watchedIds.add(change.getId());
+          equal(
+              "whether a watcher knows the asset of " + change,
+              wasThere,
+              change.getAction() != Change.Action.ACTION_ADDED);
+        }
+      }
       watched.check(
           one.writer().changes().orElseThrow(),
           new VmRows(besideOne, FormatLevels.HIGHEST, model.clock));

@@ -45,8 +45,6 @@ final class ModelBuilds {
     long notBefore;
     long completedAt;
     boolean unanswered;
-    boolean expects;
-    int decisions;
 
     boolean finished() {
       return state == State.COMPLETED || state == State.FAILED;
@@ -71,30 +69,13 @@ final class ModelBuilds {
         .max(Comparator.comparing(model.names::order, AssetCursor.OLDEST_FIRST));
   }
 
-  private void expect(Build build) {
-    builds.values().stream()
-        .filter(other -> other.image.equals(build.image) && other.suggested.equals(build.suggested))
-        .forEach(other -> other.expects = false);
-    build.expects = true;
-    build.decisions = model.names.decisions(build.image);
-  }
-
-  /** Whether a new asset comes after a later decision; empty if no build expects it. */
-  Optional<Boolean> isTooLate(Asset.Builder asset, int decisions) {
-    List<Build> expecting =
-        builds.values().stream()
-            .filter(build ->
-                build.expects
-                    && build.suggested.equals(asset.getId())
-                    && build.image.equals(asset.getLabelsOrThrow("docker_image")))
-            .toList();
-    expecting.forEach(build -> build.expects = false);
-    return expecting.stream()
-        .findFirst()
-        .map(build ->
-            decisions > build.decisions
-                && find(AssetType.ASSET_TYPE_ROOTFS_VALUE, build.selector, asset.getId())
-                    .isPresent());
+  /** What the query of a build finds, apart from a new asset. */
+  Optional<Asset.Builder> foundBy(String key, Asset.Builder except) {
+    Map<String, String> selector =
+        builds.containsKey(key)
+            ? builds.get(key).selector
+            : Map.of("docker_image", except.getLabelsOrThrow("docker_image"));
+    return find(AssetType.ASSET_TYPE_ROOTFS_VALUE, selector, except.getId());
   }
 
   String request(RequestBuild c) {
@@ -117,7 +98,7 @@ final class ModelBuilds {
     Build before = builds.get(c.getKey());
     if (before != null && (c.getRebuild() ? !before.finished() : answers(before))) {
       if (c.getByOperator()) {
-        expect(before);
+        model.names.request(before.image, before.suggested, before.key);
       }
       return "build " + text(before);
     }
@@ -139,7 +120,7 @@ final class ModelBuilds {
     wanted.failures = before == null ? 0 : before.failures;
     wanted.since = model.clock;
     wanted.deadline = model.after(c.getTimeoutMillis());
-    expect(wanted);
+    model.names.request(wanted.image, wanted.suggested, wanted.key);
     builds.put(wanted.key, wanted);
     forgetOld();
     return "build " + text(wanted) + " created";

@@ -124,7 +124,7 @@ final class ModelDeleted {
     Asset.Builder back = asset.toBuilder();
     model.assets.byId.put(id, back);
     model.assets.use(id);
-    model.names.add(back, entry.place(), false);
+    model.names.add(back, entry.place());
     model.assets.signatures.putAll(id, entry.signatures());
     model.labels.revisions.put(id, entry.revision());
     model.quotas.owners.put(id, entry.owner());

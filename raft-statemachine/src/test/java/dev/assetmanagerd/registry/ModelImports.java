@@ -70,7 +70,7 @@ final class ModelImports {
     }
     model.assets.byId.put(wanted.getId(), added);
     model.deleted.replacedBy(wanted);
-    model.names.add(added, null, false);
+    model.names.add(added, null);
     model.assets.noteUse(wanted.getId());
     if (added.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE) {
       model.builds.made(added);

@@ -1,5 +1,8 @@
 package dev.assetmanagerd.registry;
 
+import com.google.common.collect.HashBasedTable;
+import com.google.common.collect.Streams;
+import com.google.common.collect.Table;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -31,9 +34,10 @@ final class ModelNames {
 
   record Place(long rank, boolean held, String arch, boolean restored) {}
 
+  private record Request(String key, long rank) {}
+
   private static final class Name {
     String recorded = "";
-    int decisions;
     @Nullable AssetCursor floor;
     String next = "";
     long deadline;
@@ -42,6 +46,7 @@ final class ModelNames {
 
   final Map<String, Place> places = new HashMap<>();
   private final Map<String, Name> names = new TreeMap<>();
+  private final Table<String, String, Request> requests = HashBasedTable.create();
   private final Model model;
 
   ModelNames(Model model) {
@@ -86,16 +91,16 @@ final class ModelNames {
   }
 
   /** Adds an asset by its date, or at the place that it had before its deletion. */
-  void add(Asset.Builder asset, @Nullable Place before, boolean decided) {
+  void add(Asset.Builder asset, @Nullable Place before) {
     if (asset.getType() == AssetType.ASSET_TYPE_KERNEL
         || asset.getType() == AssetType.ASSET_TYPE_ROOTFS) {
       places.put(asset.getId(), before == null ? place(asset) : before);
-      record(nameOf(asset), decided);
+      record(nameOf(asset));
     }
   }
 
-  int decisions(String name) {
-    return names.getOrDefault(name, new Name()).decisions;
+  void request(String name, String assetId, String key) {
+    requests.put(name, assetId, new Request(key, top(name)));
   }
 
   boolean isRestored(Asset.Builder asset) {
@@ -107,21 +112,25 @@ final class ModelNames {
   boolean arrive(Asset.Builder asset, RegisterAsset command, boolean existed) {
     if (!command.hasArrival()) {
       if (!existed) {
-        add(asset, null, true);
+        add(asset, null);
       }
       return false;
     }
     String name = nameOf(asset);
     String before = text(name);
     if (!existed) {
-      Optional<Boolean> late =
-          name.isEmpty() ? Optional.empty() : model.builds.isTooLate(asset, decisions(name));
+      Request request = requests.get(name, asset.getId());
       raise(asset);
-      if (late.isPresent()) {
-        if (late.get()) {
-          hold(asset);
-        }
-        record(name, true);
+      if (request != null) {
+        requests.remove(name, asset.getId());
+        model
+            .builds
+            .foundBy(request.key(), asset)
+            .ifPresent(first ->
+                places.put(
+                    asset.getId(),
+                    new Place(request.rank(), place(first).rank() >= request.rank(), "", false)));
+        record(name);
         return false;
       }
     }
@@ -159,19 +168,22 @@ final class ModelNames {
       stopWaiting(name);
     }
     places.remove(asset.getId());
-    record(nameOf(asset), false);
+    record(nameOf(asset));
+  }
+
+  private long top(String name) {
+    return Streams.concat(
+            places.values().stream().map(Place::rank),
+            requests.row(name).values().stream().map(Request::rank),
+            Stream.ofNullable(names.get(name))
+                .flatMap(known -> Stream.ofNullable(known.floor))
+                .map(AssetCursor::createdAt))
+        .map(other -> other + 1)
+        .reduce(model.wall * SECOND, Math::max);
   }
 
   private void raise(Asset.Builder asset) {
-    long rank =
-        Stream.concat(
-                places.values().stream().map(Place::rank),
-                Stream.ofNullable(names.get(nameOf(asset)))
-                    .flatMap(name -> Stream.ofNullable(name.floor))
-                    .map(AssetCursor::createdAt))
-            .map(other -> other + 1)
-            .reduce(model.wall * SECOND, Math::max);
-    places.put(asset.getId(), new Place(rank, false, place(asset).arch(), false));
+    places.put(asset.getId(), new Place(top(nameOf(asset)), false, place(asset).arch(), false));
   }
 
   private void hold(Asset.Builder asset) {
@@ -184,7 +196,7 @@ final class ModelNames {
       raise(asset);
     }
     stopWaiting(name);
-    record(nameOf(asset), true);
+    record(nameOf(asset));
   }
 
   private static void stopWaiting(Name name) {
@@ -192,7 +204,7 @@ final class ModelNames {
     name.givenUp = false;
   }
 
-  private void record(String key, boolean decided) {
+  private void record(String key) {
     if (key.isEmpty()) {
       return;
     }
@@ -203,7 +215,6 @@ final class ModelNames {
             .map(Asset.Builder::getId)
             .findFirst()
             .orElse("");
-    name.decisions += decided && !current.equals(name.recorded) ? 1 : 0;
     name.recorded = current;
     name.floor = assetsOf(key).isEmpty() ? null : name.floor;
   }

@@ -91,14 +91,15 @@ record BuildHandler(Transaction tx) {
             : isAnswer(before.get()))) {
       if (command.getByOperator()) {
         tx.imageNames()
-            .beginBuild(before.get()); // its result is wanted, whatever was decided since
+            .beginBuild(
+                before.get(), tx.wallSeconds()); // its result is wanted, whatever was decided since
       }
       return requested(BuildRequested.newBuilder().setBuild(before.get()));
     }
     before.ifPresent(build -> tx.builds().delete(build.getKey()));
     Build wanted = wanted(command, before);
     tx.builds().insert(wanted, command.getType());
-    tx.imageNames().beginBuild(wanted);
+    tx.imageNames().beginBuild(wanted, tx.wallSeconds());
     if (pull) {
       Origin.Builder origin =
           Origin.newBuilder().setCaller(tx.caller()).setMethod("ImageService/PullAsset");

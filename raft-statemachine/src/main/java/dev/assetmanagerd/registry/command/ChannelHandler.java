@@ -257,6 +257,10 @@ public record ChannelHandler(Transaction tx) {
             : tx.asset(tx.channels().resolve(name))
                 .map(now -> Standings.arch(now, tx.standings().of(now)))
                 .orElse("");
+    if (name.startsWith(prefix) && !wanted.isEmpty() && !name.equals(prefix + wanted)) {
+      return Rejections.invalid(
+          "name", "no host reads \"%s\"; use \"%s\"".formatted(name, prefix + wanted));
+    }
     String arch = Standings.arch(target, standing);
     return Standings.fits(target, standing, wanted)
         ? null

@@ -10,6 +10,7 @@ import dev.assetmanagerd.channel.v1.Note;
 import dev.assetmanagerd.imagename.v1.ImageMove;
 import dev.assetmanagerd.imagename.v1.ImageMove.Cause;
 import dev.assetmanagerd.imagename.v1.ImageName;
+import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.log.v1.MoveChannel;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.model.AssetQuery;
@@ -20,6 +21,7 @@ import dev.assetmanagerd.registry.table.ImageNameRows;
 import dev.assetmanagerd.registry.table.search.QueryResults;
 import dev.assetmanagerd.registry.transaction.Transaction;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -66,7 +68,8 @@ record StandingChanges(Transaction tx) {
             && (!name.isEmpty()
                 || (asset.getType() == AssetType.ASSET_TYPE_KERNEL
                     && !command.getBuilt().getChannel().isEmpty()));
-    if (warms || build.filter(this::isTooLate).isPresent()) {
+    build.ifPresent(request -> rankAsRequested(asset, request, standing));
+    if (warms) {
       standing.setHold(Standing.Hold.HOLD_NOT_RELEASED);
     }
     tx.standings().put(asset, standing);
@@ -80,14 +83,25 @@ record StandingChanges(Transaction tx) {
   }
 
   /**
-   * A build does not undo what was decided after its request, unless its query would find nothing.
+   * Ranks a build's result by its request, so that it undoes nothing that was decided later. If its
+   * query would find nothing else, it stays on top.
    */
-  private boolean isTooLate(ImageNameRows.Requested build) {
-    AssetQuery query =
-        AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS)
-            .labelled(tx.builds().find(build.key()).orElseThrow().getSelectorMap());
-    return build.overtaken()
-        && !new QueryResults(tx, Visibility.ALL).page(query, "").assets().isEmpty();
+  private void rankAsRequested(
+      Asset asset, ImageNameRows.Requested request, Standing.Builder result) {
+    Map<String, String> selector =
+        tx.builds()
+            .find(request.key())
+            .map(Build::getSelectorMap)
+            .orElse(Map.of(Standings.IMAGE_LABEL, Standings.imageName(asset)));
+    // Held for now, or the query would find the result itself.
+    tx.standings().put(asset, result.clone().setHold(Standing.Hold.HOLD_NOT_RELEASED));
+    AssetQuery query = AssetQuery.available(AssetType.ASSET_TYPE_ROOTFS).labelled(selector);
+    for (Asset first : new QueryResults(tx, Visibility.ALL).page(query, "").assets()) {
+      result.setRank(request.rank());
+      if (tx.standings().of(first).getRank() >= request.rank()) {
+        result.setHold(Standing.Hold.HOLD_NOT_RELEASED);
+      }
+    }
   }
 
   /** Handles an asset that is registered again. Returns whether its name has changed. */
@@ -211,9 +225,7 @@ record StandingChanges(Transaction tx) {
   }
 
   private long topRank(Asset asset) {
-    return Math.max(
-        tx.standings().highest(tx.wallSeconds()),
-        tx.imageNames().floor(Standings.imageName(asset)).createdAt() + 1);
+    return tx.imageNames().topRank(Standings.imageName(asset), tx.wallSeconds());
   }
 
   void hold(Asset asset, Standing.Hold hold) {

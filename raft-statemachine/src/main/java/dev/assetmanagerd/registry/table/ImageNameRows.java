@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table;
 
 import com.google.common.collect.ImmutableList;
+import com.google.common.primitives.Longs;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.Standing;
@@ -18,7 +19,6 @@ import dev.assetmanagerd.registry.sql.Row;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * Reads and writes image names and their history. The {@linkplain StandingRows standings} of a
@@ -31,6 +31,9 @@ public record ImageNameRows(ReadContext context) {
 
   /** How many names without assets are remembered. */
   private static final int UNUSED_MAX = 10_000;
+
+  /** How long the result of a build is expected. */
+  private static final long RESULT_SECONDS = 7L * 24 * 3600;
 
   private static final AssetCursor NO_FLOOR = new AssetCursor(Long.MIN_VALUE, "");
 
@@ -79,15 +82,15 @@ public record ImageNameRows(ReadContext context) {
           TableDefinition.table(
               FormatFeature.IMAGE_NAMES,
               "image_builds",
-              "SELECT key, name, asset_id, revision FROM image_builds ORDER BY key",
+              "SELECT name, asset_id, key, rank FROM image_builds ORDER BY name, asset_id",
               "TTTI",
-              "CREATE TABLE image_builds (key TEXT NOT NULL PRIMARY KEY REFERENCES builds (key) ON DELETE CASCADE, name TEXT NOT NULL, asset_id TEXT NOT NULL, revision INTEGER NOT NULL, UNIQUE (name, asset_id)) STRICT, WITHOUT ROWID"));
+              // No foreign key, because builderd may deliver after the build's record was replaced.
+              "CREATE TABLE image_builds (name TEXT NOT NULL, asset_id TEXT NOT NULL, key TEXT NOT NULL, rank INTEGER NOT NULL, PRIMARY KEY (name, asset_id)) STRICT, WITHOUT ROWID",
+              "CREATE INDEX image_builds_by_name ON image_builds (name, rank)",
+              "CREATE INDEX image_builds_by_rank ON image_builds (rank, name, asset_id)"));
 
-  private static final Set<ImageMove.Cause> DECISIONS =
-      Set.of(
-          ImageMove.Cause.CAUSE_UPLOAD,
-          ImageMove.Cause.CAUSE_RELEASE,
-          ImageMove.Cause.CAUSE_ROLLBACK);
+  private static final String FORGET_BUILD =
+      "DELETE FROM image_builds WHERE name = ? AND asset_id = ?";
 
   private static final String SELECT = "SELECT name, asset_id, warming FROM image_names";
 
@@ -136,41 +139,51 @@ public record ImageNameRows(ReadContext context) {
             .isPresent();
   }
 
-  /** Records how far a name had moved when a build of it was requested. */
-  public void beginBuild(Build build) {
+  /**
+   * A request for a build, whose result ranks as if it had been uploaded at that moment.
+   *
+   * @param key of the build, which may have been replaced or forgotten since
+   */
+  public record Requested(String key, long rank) {}
+
+  /** Returns a rank above all assets, and above the floor and the requested builds of a name. */
+  public long topRank(String name, long wallSeconds) {
+    return Longs.max(
+        new StandingRows(context).highest(wallSeconds),
+        floor(name).createdAt() + 1,
+        context.sql.integer(
+            "SELECT coalesce(max(rank), 0) + 1 FROM image_builds WHERE name = ?", name));
+  }
+
+  /** Reserves the rank of a build's result. */
+  public void beginBuild(Build build, long wallSeconds) {
     if (exist() && !BuildRows.isPull(build)) {
       context.sql.update(
           "INSERT OR REPLACE INTO image_builds VALUES (?, ?, ?, ?)",
-          build.getKey(),
           build.getImage(),
           build.getSuggestedAssetId(),
-          find(build.getImage()).map(name -> name.getLastMove().getRevision()).orElse(0L));
+          build.getKey(),
+          topRank(build.getImage(), wallSeconds));
+      context
+          .sql
+          .list(
+              "SELECT name, asset_id FROM image_builds INDEXED BY image_builds_by_rank WHERE rank < ? ORDER BY rank, name, asset_id LIMIT 2",
+              row -> Map.entry(row.text(1), row.text(2)),
+              Standings.rankAt(wallSeconds - RESULT_SECONDS))
+          .forEach(old -> context.sql.update(FORGET_BUILD, old.getKey(), old.getValue()));
     }
   }
 
-  /**
-   * A build that a new asset is the result of.
-   *
-   * @param overtaken whether an upload, a release or a rollback has moved the name since its
-   *     request
-   */
-  public record Requested(String key, boolean overtaken) {}
-
-  /** Finds the build that expects an asset, and forgets that it does. */
+  /** Finds the request that expects an asset, and forgets it. */
   public Optional<Requested> endBuild(String name, String assetId) {
-    Optional<Map.Entry<String, Long>> begun =
+    Optional<Requested> request =
         context.sql.first(
-            "SELECT key, revision FROM image_builds WHERE name = ? AND asset_id = ?",
-            row -> Map.entry(row.text(1), row.integer(2)),
+            "SELECT key, rank FROM image_builds WHERE name = ? AND asset_id = ?",
+            row -> new Requested(row.text(1), row.integer(2)),
             name,
             assetId);
-    context.sql.update("DELETE FROM image_builds WHERE name = ? AND asset_id = ?", name, assetId);
-    return begun.map(build ->
-        new Requested(
-            build.getKey(),
-            history(name, HISTORY_MAX).stream()
-                .anyMatch(move ->
-                    move.getRevision() > build.getValue() && DECISIONS.contains(move.getCause()))));
+    context.sql.update(FORGET_BUILD, name, assetId);
+    return request;
   }
 
   /** Whether an asset's name waits for warm hosts to release it. */

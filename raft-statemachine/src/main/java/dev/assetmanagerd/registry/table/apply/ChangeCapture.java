@@ -220,6 +220,12 @@ public final class ChangeCapture {
         overflown |= leasedBytes > LEASED_BYTES_MAX;
       }
     }
+    // The command may have deleted an asset after it has changed it.
+    reported.removeIf(change ->
+        change.getKind() == Change.Kind.KIND_ASSET
+            && AssetRows.outline(sql, change.getId())
+                .filter(now -> now.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
+                .isEmpty());
     reported.forEach(change -> add(withStanding(change, standings), index, wallMillis));
     forgetCommand();
   }
