@@ -104,6 +104,8 @@ public final class TextTable {
   }
 
   /**
+   * Prints the table, or its next rows.
+   *
    * @param withHeader false to continue a table whose header was printed before
    */
   public void print(PrintWriter out, Output output, boolean withHeader) {
