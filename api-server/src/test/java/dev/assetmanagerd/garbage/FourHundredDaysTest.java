@@ -25,6 +25,7 @@ import dev.assetmanagerd.leader.JobSteps;
 import dev.assetmanagerd.registry.audit.AuditPolicy;
 import dev.assetmanagerd.registry.sql.Sql;
 import dev.assetmanagerd.registry.table.FormerIds;
+import dev.assetmanagerd.registry.table.ImageNameRows;
 import dev.assetmanagerd.registry.table.KernelDates;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -55,7 +56,16 @@ class FourHundredDaysTest {
 
   /** Tables of a fixed capacity, which 400 days do not fill. */
   private static final Map<String, Long> CAPACITIES =
-      Map.of("kernel_dates", (long) KernelDates.MAX_ROWS, "former_ids", (long) FormerIds.MAX_ROWS);
+      Map.of(
+          "kernel_dates",
+          (long) KernelDates.MAX_ROWS,
+          "former_ids",
+          (long) FormerIds.MAX_ROWS,
+          "image_names",
+          (long) ImageNameRows.UNUSED_MAX,
+          // Each name here is uploaded once, and collected.
+          "image_moves",
+          2L * ImageNameRows.UNUSED_MAX);
 
   @AutoClose private ServiceFixture service;
 

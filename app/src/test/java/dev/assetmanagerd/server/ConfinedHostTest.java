@@ -106,7 +106,7 @@ class ConfinedHostTest {
       GetErasure GetLabels GetOverview GetSet GetSignatures GetVm HealBlob InspectAsset ListLeases
       LocateAsset OpenUpload PollChanges PrefetchAsset PrepareAssets PrepareVm
       PullAsset
-      ReadBlob ReconcileSession RegisterAsset ReleaseVm Report ResolveAssets RestoreVm
+      ReadBlob ReconcileSession RegisterAsset ReleaseVm Report ReportFailedUpload ResolveAssets RestoreVm
       SaveRunningVm SaveVm
       SignDownload SignSnapshot StartPull StartPullWithLogin
       SuspectBlob UndeleteVm UpdateVm UploadAsset UploadSet
@@ -123,8 +123,8 @@ class ConfinedHostTest {
   private static final String HARMLESS =
       """
       AbortUpload AttachLeases CloseSession CompleteUpload DescribeAssets FindIds GetChannel
-      GetClusterStatus GetLease GetPull GetUpload KeepSession ListBuilds ListChannels
-      ListHosts ListMembers ListPendingSnapshots ListSessions OpenSession Ping
+      GetClusterStatus GetImageName GetLease GetPull GetUpload KeepSession ListBuilds ListChannels
+      ListHosts ListImageNames ListMembers ListPendingSnapshots ListSessions OpenSession Ping
       ReleaseAsset ReleaseHolder RenewLeases SyncVm
       """;
 

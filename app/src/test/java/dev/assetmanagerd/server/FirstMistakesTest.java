@@ -163,7 +163,7 @@ class FirstMistakesTest extends VmFixture {
     assertThat(follow(2, node, "rm forked")).contains("deleted forked");
     assertThat(follow(2, node, "vm ls")).doesNotContain("forked");
     follow(2, node, "pull http://" + webHost() + "/d.img --type disk-image --id pulled");
-    assertThat(follow(2, node, "image list")).contains("pulled");
+    assertThat(follow(2, node, "images list")).contains("pulled");
     assertThat(follow(2, node, "images")).contains("pulled");
     prepareAt(a, "typo");
     follow(2, a, "vm snapshot typo installed");

@@ -107,9 +107,19 @@ public final class AssetNameResolver {
    * Replaces {@code name:NAME}, an image's name or a short id by the whole id. Other text stays.
    */
   public static String resolve(String typed, NodeClient client, PrintWriter err) {
-    return typed.startsWith(PREFIX)
-        ? idOf(typed.substring(PREFIX.length()), false, client, err)
-        : isImage(typed) ? currentOf(typed, client) : ShortIds.whole(typed, client);
+    if (!isImage(typed)) {
+      return typed.startsWith(PREFIX)
+          ? idOf(typed.substring(PREFIX.length()), false, client, err)
+          : ShortIds.whole(typed, client);
+    }
+    try {
+      return currentOf(typed, client);
+    } catch (CallFailedException e) {
+      if (e.code() == Status.Code.NOT_FOUND) {
+        return typed; // the command's own refusal says how to pull the image
+      }
+      throw e;
+    }
   }
 
   static boolean isImage(String typed) {

@@ -16,7 +16,7 @@ import picocli.CommandLine;
 public final class CommandSuggestions {
   private static final ImmutableListMultimap<String, String> SYNONYMS =
       ImmutableListMultimap.<String, String>builder()
-          .putAll("asset", "image", "images", "kernel")
+          .putAll("asset", "images", "kernel")
           .putAll("list", "ls", "ps")
           .putAll("delete", "rm", "del", "remove", "destroy")
           .putAll("get", "show", "inspect", "info", "describe")

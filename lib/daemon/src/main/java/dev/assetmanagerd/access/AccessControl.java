@@ -2,6 +2,7 @@ package dev.assetmanagerd.access;
 
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.client.CallFailure;
+import dev.assetmanagerd.connect.PendingRefusal;
 import dev.assetmanagerd.connect.RpcHttpService;
 import dev.assetmanagerd.model.AccessScope;
 import dev.assetmanagerd.process.LogRateLimiter;
@@ -283,6 +284,7 @@ public final class AccessControl implements ServerInterceptor {
     }
     if (why.getCode() == Status.Code.PERMISSION_DENIED
         && RefusedUpload.isUpload(call.getMethodDescriptor())) {
+      PendingRefusal.set(call, why);
       return new RefusedUpload<>(
           call, () -> call.close(why, trailers), upload -> refusedUploads.accept(upload, why));
     }

@@ -235,6 +235,7 @@ final class IncomingCallDispatcher {
             .set(Grpc.TRANSPORT_ATTR_REMOTE_ADDR, ctx.remoteAddress())
             .set(ClientDisconnects.CONNECTION, ctx.log().partial().channel())
             .set(Grpc.TRANSPORT_ATTR_LOCAL_ADDR, ctx.localAddress())
+            .set(PendingRefusal.KEY, new PendingRefusal())
             .set(RpcHttpService.PROTOCOL, format.protocol());
     SSLSession tls = ctx.sslSession();
     if (tls != null) {

@@ -241,7 +241,7 @@ final class RpcServerCall extends ServerCall<Message, Message> implements Reques
       // This must come first: once the response is written, the listener would be told of a
       // success.
       notifyListener(status.asRuntimeException());
-      write(status, trailers);
+      write(PendingRefusal.orElse(this, status), trailers);
     }
   }
 

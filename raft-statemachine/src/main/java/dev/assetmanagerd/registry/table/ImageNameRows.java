@@ -30,7 +30,7 @@ public record ImageNameRows(ReadContext context) {
   public static final int HISTORY_MAX = 100;
 
   /** How many names without assets are remembered. */
-  private static final int UNUSED_MAX = 10_000;
+  public static final int UNUSED_MAX = 10_000;
 
   /** How long the result of a build is expected. */
   private static final long RESULT_SECONDS = 7L * 24 * 3600;
