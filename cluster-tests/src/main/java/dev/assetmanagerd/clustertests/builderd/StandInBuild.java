@@ -113,7 +113,8 @@ final class StandInBuild {
     boolean done = state == BuildState.BUILD_STATE_COMPLETED;
     int percent = (int) Math.min(99, elapsedMillis * 100 / Math.max(1, durationMillis()));
     BuildJob.Builder job = BuildJob.newBuilder();
-    if (done) {
+    // builderd knows the metadata before it uploads, also where this stand-in completes afterwards.
+    if (done || elapsedMillis >= durationMillis()) {
       job.setImageMetadata(container());
     }
     return job.setBuildId(id)
