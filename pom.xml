@@ -256,12 +256,12 @@
       </dependency>
       <dependency>
         <groupId>dev.assetmanagerd</groupId>
-        <artifactId>assetmanagerd-node</artifactId>
+        <artifactId>assetmanagerd-api-server</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>dev.assetmanagerd</groupId>
-        <artifactId>assetmanagerd-api-server</artifactId>
+        <artifactId>assetmanagerd-app</artifactId>
         <version>${project.version}</version>
       </dependency>
 

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>dev.assetmanagerd</groupId>
-    <artifactId>assetmanagerd-programs</artifactId>
+    <artifactId>assetmanagerd-lib</artifactId>
     <version>0.6.0-SNAPSHOT</version>
     <relativePath>../lib/pom.xml</relativePath>
   </parent>

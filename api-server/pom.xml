@@ -4,12 +4,12 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>dev.assetmanagerd</groupId>
-    <artifactId>assetmanagerd-programs</artifactId>
+    <artifactId>assetmanagerd-lib</artifactId>
     <version>0.6.0-SNAPSHOT</version>
     <relativePath>../lib/pom.xml</relativePath>
   </parent>
 
-  <artifactId>assetmanagerd-node</artifactId>
+  <artifactId>assetmanagerd-api-server</artifactId>
   <name>assetmanagerd :: api-server</name>
   <description>A member of the cluster, with all its features</description>
 

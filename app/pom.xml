@@ -4,12 +4,12 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>dev.assetmanagerd</groupId>
-    <artifactId>assetmanagerd-programs</artifactId>
+    <artifactId>assetmanagerd-lib</artifactId>
     <version>0.6.0-SNAPSHOT</version>
     <relativePath>../lib/pom.xml</relativePath>
   </parent>
 
-  <artifactId>assetmanagerd-api-server</artifactId>
+  <artifactId>assetmanagerd-app</artifactId>
   <name>assetmanagerd :: app</name>
   <description>The program with all its commands</description>
 
@@ -21,7 +21,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-node</artifactId>
+      <artifactId>assetmanagerd-api-server</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
@@ -164,7 +164,7 @@
         </dependency>
         <dependency>
           <groupId>dev.assetmanagerd</groupId>
-          <artifactId>assetmanagerd-node</artifactId>
+          <artifactId>assetmanagerd-api-server</artifactId>
           <version>${project.version}</version>
           <type>test-jar</type>
           <scope>test</scope>

@@ -14,7 +14,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-api-server</artifactId>
+      <artifactId>assetmanagerd-app</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>

@@ -8,7 +8,7 @@
     <version>0.6.0-SNAPSHOT</version>
   </parent>
 
-  <artifactId>assetmanagerd-programs</artifactId>
+  <artifactId>assetmanagerd-lib</artifactId>
   <name>assetmanagerd :: lib</name>
   <description>The libraries of the node, the agent and the command line, and the dependencies that these share</description>
 

@@ -109,7 +109,7 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <outputFile>${project.build.outputDirectory}/dev/assetmanagerd/s3server/s3mock.classpath</outputFile>
+              <outputFile>${project.build.outputDirectory}/dev/assetmanagerd/testsupport/s3mock.classpath</outputFile>
             </configuration>
           </execution>
         </executions>

@@ -34,11 +34,11 @@ fi
 
 shopt -s nullglob
 tests=$root/cluster-tests/target/test-classes
-jars=("$root"/app/target/program/assetmanagerd-api-server-*.jar)
+jars=("$root"/app/target/program/assetmanagerd-app-*.jar)
 if [ ! -d "$tests/dev/assetmanagerd/conformance" ] || [ ${#jars[@]} -eq 0 ]; then
   echo "conformance: building the server"
   (cd "$root" && mvn -q -B -ntp -pl cluster-tests -am -DskipTests package)
-  jars=("$root"/app/target/program/assetmanagerd-api-server-*.jar)
+  jars=("$root"/app/target/program/assetmanagerd-app-*.jar)
 fi
 
 # The suite starts a program for each of its configurations, and waits only ten seconds for it. So one JVM runs all the

@@ -21,7 +21,7 @@ run_node() { # NUMBER
 run_nodes() {
   local n peers pids=()
   mount -o remount,size=20G /tmp # nodes refuse writes on a small disk
-  install -D -m 644 -t /tmp/lib "$PROGRAM"/assetmanagerd-api-server-*.jar "$PROGRAM"/lib/*.jar
+  install -D -m 644 -t /tmp/lib "$PROGRAM"/assetmanagerd-app-*.jar "$PROGRAM"/lib/*.jar
   for n in 1 2 3; do
     mkdir /tmp/mount$n
     mount_export /tmp/mount$n /squashed vers=4.2 || return

@@ -9,8 +9,8 @@
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
-  <artifactId>assetmanagerd-packaging</artifactId>
-  <name>assetmanagerd :: packaging</name>
+  <artifactId>assetmanagerd-package</artifactId>
+  <name>assetmanagerd :: deploy :: package</name>
   <description>What is installed on hosts: a Debian package, and the same as tar.gz</description>
 
   <properties>
@@ -22,7 +22,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.assetmanagerd</groupId>
-      <artifactId>assetmanagerd-api-server</artifactId>
+      <artifactId>assetmanagerd-app</artifactId>
     </dependency>
     <dependency>
       <groupId>info.picocli</groupId>

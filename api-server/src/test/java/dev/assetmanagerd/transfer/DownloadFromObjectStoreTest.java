@@ -5,11 +5,11 @@ import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.api.v1.GetAssetRequest;
-import dev.assetmanagerd.s3server.Fault;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
+import dev.assetmanagerd.testsupport.Fault;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.S3Server;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Path;

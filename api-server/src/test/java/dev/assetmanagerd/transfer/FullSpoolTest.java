@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.s3.S3BlobStore;
@@ -18,6 +17,7 @@ import dev.assetmanagerd.storage.s3.S3Credentials;
 import dev.assetmanagerd.storage.s3.S3Encryption;
 import dev.assetmanagerd.storage.s3.S3Fallbacks;
 import dev.assetmanagerd.storage.s3.S3Options;
+import dev.assetmanagerd.testsupport.S3Server;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

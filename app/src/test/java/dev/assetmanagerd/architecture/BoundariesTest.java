@@ -45,7 +45,7 @@ class BoundariesTest {
     configuration.setResolveMissingDependenciesFromClassPath(false);
     return new ClassFileImporter()
         .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-        .withImportOption(location -> !location.contains("/s3server/")) // for tests, too
+        .withImportOption(location -> !location.contains("/testsupport/")) // for tests, too
         .withImportOption(location -> !location.contains("-tests.jar"))
         .withImportOption(location -> !location.contains("/v1/"))
         .importPackages("dev.assetmanagerd");

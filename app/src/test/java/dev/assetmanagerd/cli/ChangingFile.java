@@ -1,6 +1,6 @@
 package dev.assetmanagerd.cli;
 
-import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;

@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.cli.base.ExitCodes;
 import dev.assetmanagerd.cli.help.CompletionCommand;
-import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.server.Main;
 import dev.assetmanagerd.storage.file.LibC;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

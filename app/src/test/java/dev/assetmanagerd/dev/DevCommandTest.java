@@ -2,7 +2,7 @@ package dev.assetmanagerd.dev;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

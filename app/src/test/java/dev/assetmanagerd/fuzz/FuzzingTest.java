@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.Jazzer;
 import dev.assetmanagerd.pull.PullFuzzers;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.common.collect.ObjectArrays;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.s3server.TcpRelay;
-import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.testsupport.TcpRelay;
+import dev.assetmanagerd.testsupport.WorkloadApiServer;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.net.URI;
 import java.nio.file.Files;

@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.backup.BackupReader;
 import dev.assetmanagerd.backup.UnpackedBackup;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,11 +6,11 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.Fault;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.ProxiedRequest;
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.Fault;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.ProxiedRequest;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

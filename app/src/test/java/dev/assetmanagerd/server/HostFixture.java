@@ -8,7 +8,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.assetmanagerd.packing.PackSizeThresholds;
-import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpResponse;

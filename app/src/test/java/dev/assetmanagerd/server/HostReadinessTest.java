@@ -8,8 +8,8 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
-import dev.assetmanagerd.s3server.TcpRelay;
 import dev.assetmanagerd.storage.place.ReadyCopies;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

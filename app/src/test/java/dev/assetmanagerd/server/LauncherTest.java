@@ -24,7 +24,7 @@ class LauncherTest {
   private static final String OWN = "ASSETMANAGERD_JAVA_OPTS";
   private static final List<String> VARIABLES =
       List.of(OWN, "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS");
-  private static final String JAR = "app/target/program/assetmanagerd-api-server-1.jar";
+  private static final String JAR = "app/target/program/assetmanagerd-app-1.jar";
   private static final String LIBRARY = "app/target/program/lib/assetmanagerd-proto-1.jar";
 
   @TempDir Path home;

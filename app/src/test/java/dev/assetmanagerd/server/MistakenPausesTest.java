@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Iterables;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

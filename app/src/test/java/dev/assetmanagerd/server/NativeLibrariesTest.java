@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.config.ProcessEnvironment;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.rootfs.TestShell;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.process.FailPoint;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.Preallocation;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;

@@ -8,7 +8,7 @@ import com.google.common.collect.ObjectArrays;
 import com.google.common.hash.Hashing;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import dev.assetmanagerd.tls.TestAuthority;
 import java.io.IOException;
 import java.net.URI;

@@ -7,7 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.rootfs.TestShell;
-import dev.assetmanagerd.s3server.FakeFirecracker;
+import dev.assetmanagerd.testsupport.FakeFirecracker;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;

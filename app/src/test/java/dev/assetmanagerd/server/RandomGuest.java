@@ -3,7 +3,7 @@ package dev.assetmanagerd.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.FakeFirecracker;
+import dev.assetmanagerd.testsupport.FakeFirecracker;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

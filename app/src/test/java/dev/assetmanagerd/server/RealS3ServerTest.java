@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
-@MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+@MethodSource("dev.assetmanagerd.testsupport.RealServer#chosen")
 class RealS3ServerTest {
   private static final int IN_PARTS = (5 << 20) + 1000;
 

@@ -3,10 +3,10 @@ package dev.assetmanagerd.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.Fault;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.store.StoreOwnership;
+import dev.assetmanagerd.testsupport.Fault;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.RealServer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

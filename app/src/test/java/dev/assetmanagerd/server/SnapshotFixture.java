@@ -7,7 +7,7 @@ import com.google.common.collect.Maps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.JsonObject;
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.FakeFirecracker;
+import dev.assetmanagerd.testsupport.FakeFirecracker;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.http.HttpResponse;

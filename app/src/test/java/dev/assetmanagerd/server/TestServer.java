@@ -8,7 +8,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.config.ConfigPrinter;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.backup.BackupDestination;
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.TestNode;
 import dev.assetmanagerd.setup.node.BackupSetup;
 import dev.assetmanagerd.storage.blob.Hashing;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -3,9 +3,9 @@ package dev.assetmanagerd.setup;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.config.NodeConfig;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.TestNode;
 import dev.assetmanagerd.setup.node.BackupSetup;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;

@@ -4,8 +4,8 @@ import static dev.assetmanagerd.simulation.Moment.MEMORY;
 import static dev.assetmanagerd.simulation.Moment.STATE;
 
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.s3server.FakeFirecracker;
 import dev.assetmanagerd.set.v1.SnapshotFile;
+import dev.assetmanagerd.testsupport.FakeFirecracker;
 import dev.assetmanagerd.vm.v1.SaveRunningVmRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -13,8 +13,8 @@ import static dev.assetmanagerd.simulation.VmCalls.saving;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.process.FailPoint;
-import dev.assetmanagerd.s3server.FakeFirecracker.Mishap;
 import dev.assetmanagerd.simulation.Script.Step;
+import dev.assetmanagerd.testsupport.FakeFirecracker.Mishap;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import dev.assetmanagerd.vm.v1.SaveVmRequest;
 import java.io.IOException;

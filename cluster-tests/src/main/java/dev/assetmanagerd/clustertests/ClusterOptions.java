@@ -2,8 +2,8 @@ package dev.assetmanagerd.clustertests;
 
 import dev.assetmanagerd.clustertests.network.Loopback;
 import dev.assetmanagerd.clustertests.network.Network;
-import dev.assetmanagerd.s3server.S3Server;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.S3Server;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.clustertests;
 
 import com.google.common.io.MoreFiles;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -57,7 +57,7 @@ public final class ProductProgram {
   static List<Path> jars() {
     List<Path> all = entries(Files::isRegularFile).toList();
     for (Path jar : all) {
-      if (jar.getFileName().toString().startsWith("assetmanagerd-api-server-")
+      if (jar.getFileName().toString().startsWith("assetmanagerd-app-")
           && Files.isDirectory(jar.resolveSibling("lib"))) {
         Path lib = jar.resolveSibling("lib");
         return Stream.concat(Stream.of(jar), sorted(lib)).toList();

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.net.httpserver.HttpServer;
 import dev.assetmanagerd.access.AccessTokens;
 import dev.assetmanagerd.clustertests.chaos.agent.AgentProcess;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import dev.assetmanagerd.vm.v1.AwaitVmRequest;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;

@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -20,7 +20,7 @@ final class CopiedProgram {
   private static final String SCRIPT =
       """
       mkdir "$0"
-      cp -r --preserve=timestamps ../assetmanagerd ../app/target/program/{lib,assetmanagerd-api-server-*.jar} "$0"
+      cp -r --preserve=timestamps ../assetmanagerd ../app/target/program/{lib,assetmanagerd-app-*.jar} "$0"
       cp -r ../deploy/launcher "$0/lib"
       cd "$0"
       jars=$(ls $PWD/*.jar $PWD/lib/*.jar | LC_ALL=C sort | paste -sd:)

@@ -18,7 +18,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.Sha256Sum;
 import dev.assetmanagerd.clustertests.client.Uploads;
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.S3Server;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;

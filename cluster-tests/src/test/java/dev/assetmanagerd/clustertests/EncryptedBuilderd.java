@@ -6,7 +6,7 @@ import com.linecorp.armeria.common.SessionProtocol;
 import com.linecorp.armeria.common.TlsKeyPair;
 import com.linecorp.armeria.server.Server;
 import dev.assetmanagerd.clustertests.builderd.BuilderdStandIn;
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.pkitesting.X509Bundle;
 import java.net.InetAddress;

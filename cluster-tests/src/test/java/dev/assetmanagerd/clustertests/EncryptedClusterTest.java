@@ -7,7 +7,7 @@ import dev.assetmanagerd.clustertests.client.LeaseLedger;
 import dev.assetmanagerd.clustertests.client.LeaseLoops;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.node.v1.NodeStatus;
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
 import java.nio.file.Files;

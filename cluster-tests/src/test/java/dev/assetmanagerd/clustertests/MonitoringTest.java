@@ -6,7 +6,7 @@ import dev.assetmanagerd.channel.v1.ChannelServiceGrpc;
 import dev.assetmanagerd.channel.v1.MoveChannelRequest;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;

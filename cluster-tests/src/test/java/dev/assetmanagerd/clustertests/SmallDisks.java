@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.common.io.Closer;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.Preallocation;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
-import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.WorkloadApiServer;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.X509Bundle;

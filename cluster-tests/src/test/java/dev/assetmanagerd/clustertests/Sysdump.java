@@ -2,7 +2,7 @@ package dev.assetmanagerd.clustertests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

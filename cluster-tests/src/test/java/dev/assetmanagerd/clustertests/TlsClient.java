@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.util.AdvancedTlsX509KeyManager;
 import io.grpc.util.AdvancedTlsX509TrustManager;

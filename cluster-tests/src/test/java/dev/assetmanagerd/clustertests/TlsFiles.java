@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.SslContext;
 import io.netty.pkitesting.X509Bundle;

@@ -3,7 +3,7 @@ package dev.assetmanagerd.clustertests;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.assetmanagerd.s3server.FakeFirecracker;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FakeFirecracker;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

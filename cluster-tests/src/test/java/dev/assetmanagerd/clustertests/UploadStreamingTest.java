@@ -8,7 +8,7 @@ import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.clustertests.client.SampleAssets;
 import dev.assetmanagerd.clustertests.client.Uploads;
-import dev.assetmanagerd.s3server.TestJvm;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;

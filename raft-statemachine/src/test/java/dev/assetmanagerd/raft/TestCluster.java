@@ -17,7 +17,7 @@ import dev.assetmanagerd.raft.data.DataDirectory;
 import dev.assetmanagerd.raft.data.JoinSettings;
 import dev.assetmanagerd.raft.propose.CommittedOutcome;
 import dev.assetmanagerd.raft.read.LeaderLeaseClock;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
-import dev.assetmanagerd.s3server.TestCertificateAuthority;
+import dev.assetmanagerd.testsupport.TestCertificateAuthority;
 import dev.assetmanagerd.transfer.v1.SignedRequest;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -18,7 +18,7 @@ import dev.assetmanagerd.raft.base.ClusterUnavailableException;
 import dev.assetmanagerd.raft.base.ClusterUnavailableException.Reason;
 import dev.assetmanagerd.raft.base.NotLeaderException;
 import dev.assetmanagerd.raft.base.PeerSpec;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import dev.assetmanagerd.tls.ConnectionSecurity;
 import io.grpc.Deadline;
 import io.grpc.Server;

@@ -15,13 +15,13 @@ import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.garbage.v1.SweepOrphansRequest;
 import dev.assetmanagerd.garbage.v1.SweepOrphansResponse;
 import dev.assetmanagerd.host.files.RemoteAssetSources;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.server.node.ObjectStoreFixture;
 import dev.assetmanagerd.storage.s3.S3Checksums;
 import dev.assetmanagerd.storage.s3.S3Options;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.file.Path;
@@ -124,7 +124,7 @@ class RepairInObjectStoreTest {
   }
 
   @ParameterizedTest(allowZeroInvocations = true)
-  @MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+  @MethodSource("dev.assetmanagerd.testsupport.RealServer#chosen")
   void scrubbingRepairsBytesWhateverDigestARealServerReports(RealServer kind, @TempDir Path other)
       throws IOException {
     bucket = kind.shared().newBucket();

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.process.ServiceManagerSocket;
 import dev.assetmanagerd.process.SystemdNotifier;
-import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.server.Main;
 import dev.assetmanagerd.server.TestNode;
 import dev.assetmanagerd.server.health.SystemdStatusReporter.Pulse;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,7 +6,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.etcd.MaintenanceGrpc;
 import dev.assetmanagerd.clustertests.etcd.StatusRequest;
 import dev.assetmanagerd.clustertests.etcd.StatusResponse;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;

@@ -2,9 +2,9 @@ package dev.assetmanagerd.clustertests.bench;
 
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.TestCluster;
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.file.LibC;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.lang.management.ManagementFactory;
 import java.net.URI;
 import java.nio.file.Path;

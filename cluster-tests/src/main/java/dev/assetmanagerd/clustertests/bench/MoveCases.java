@@ -5,7 +5,7 @@ import static dev.assetmanagerd.clustertests.bench.SyntheticVm.Snapshot.FULL;
 import static dev.assetmanagerd.clustertests.bench.VmFleet.MIB;
 import static dev.assetmanagerd.clustertests.bench.VmFleet.PAGE;
 
-import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.testsupport.RealServer;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests.bench;
 
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -9,7 +9,7 @@ import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.network.Host;
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

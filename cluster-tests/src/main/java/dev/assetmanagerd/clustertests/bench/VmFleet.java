@@ -9,7 +9,7 @@ import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.network.Host;
-import dev.assetmanagerd.s3server.RealServer;
+import dev.assetmanagerd.testsupport.RealServer;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.URI;

@@ -7,7 +7,7 @@ import com.google.gson.GsonBuilder;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.metald.MetaldStandIn.Vm;
 import dev.assetmanagerd.clustertests.network.Shell;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;

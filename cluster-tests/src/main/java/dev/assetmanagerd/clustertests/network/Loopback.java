@@ -1,6 +1,6 @@
 package dev.assetmanagerd.clustertests.network;
 
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.util.List;
 
 /** Puts all nodes on this machine, with different ports. Their links cannot be cut. */

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.clustertests.network;
 
 import com.google.common.net.InetAddresses;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.clustertests.network;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

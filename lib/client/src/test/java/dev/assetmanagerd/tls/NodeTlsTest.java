@@ -9,7 +9,7 @@ import com.linecorp.armeria.client.WebClient;
 import com.linecorp.armeria.common.HttpResponse;
 import com.linecorp.armeria.server.Server;
 import com.linecorp.armeria.server.ServerTlsConfig;
-import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.testsupport.WorkloadApiServer;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;

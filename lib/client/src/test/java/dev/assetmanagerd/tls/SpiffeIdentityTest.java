@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.assetmanagerd.s3server.WorkloadApiServer;
+import dev.assetmanagerd.testsupport.WorkloadApiServer;
 import io.spiffe.workloadapi.grpc.Workload.X509SVID;
 import java.net.URI;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package dev.assetmanagerd.raft.ratis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.nio.file.Path;

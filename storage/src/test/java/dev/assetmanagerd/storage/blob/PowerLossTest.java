@@ -2,7 +2,7 @@ package dev.assetmanagerd.storage.blob;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.ScratchFileSystem;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;

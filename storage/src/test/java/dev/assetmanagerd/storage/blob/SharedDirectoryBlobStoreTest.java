@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.storage.file.PageCache;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.NonBlobFiles;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -10,10 +10,10 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.base.DiskReserve;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.cache.CacheFullException.Reason;
 import dev.assetmanagerd.storage.cache.TestSource.Manner;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;

@@ -3,13 +3,13 @@ package dev.assetmanagerd.storage.cache;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.file.SparseCrc;
 import dev.assetmanagerd.storage.scrub.CacheScrub;
 import dev.assetmanagerd.storage.scrub.ScrubCounters;
 import dev.assetmanagerd.storage.scrub.ScrubRateLimiter;
 import dev.assetmanagerd.storage.stream.ContentDigests;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

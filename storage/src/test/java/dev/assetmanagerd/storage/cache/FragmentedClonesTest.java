@@ -2,10 +2,10 @@ package dev.assetmanagerd.storage.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.FileExtents;
 import dev.assetmanagerd.storage.file.PageCache;
 import dev.assetmanagerd.storage.place.DiffRanges;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

@@ -2,8 +2,8 @@ package dev.assetmanagerd.storage.file;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.place.DiffRanges;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
-import dev.assetmanagerd.s3server.TestJvm;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import dev.assetmanagerd.storage.place.FilePlacer;
 import dev.assetmanagerd.storage.place.PlacementException;
@@ -14,6 +12,8 @@ import dev.assetmanagerd.storage.place.PlacementItem;
 import dev.assetmanagerd.storage.place.PlacementMode;
 import dev.assetmanagerd.storage.place.VmFile;
 import dev.assetmanagerd.storage.place.VmFiles;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
+import dev.assetmanagerd.testsupport.TestJvm;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;

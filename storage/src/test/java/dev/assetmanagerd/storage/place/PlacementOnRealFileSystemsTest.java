@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;

@@ -3,9 +3,9 @@ package dev.assetmanagerd.storage.place;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.place.PlacementException.Reason;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.assetmanagerd.base.DurableFiles;
-import dev.assetmanagerd.s3server.ScratchFileSystem;
 import dev.assetmanagerd.storage.file.Reflink;
 import dev.assetmanagerd.storage.stream.StreamDigester;
+import dev.assetmanagerd.testsupport.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

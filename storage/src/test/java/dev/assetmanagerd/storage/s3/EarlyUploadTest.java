@@ -8,14 +8,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.assetmanagerd.s3server.Fault;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.ProxiedRequest;
-import dev.assetmanagerd.s3server.RealServer;
 import dev.assetmanagerd.storage.blob.Hashing;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
+import dev.assetmanagerd.testsupport.Fault;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.ProxiedRequest;
+import dev.assetmanagerd.testsupport.RealServer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

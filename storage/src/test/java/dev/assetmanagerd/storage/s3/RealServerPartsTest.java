@@ -2,8 +2,8 @@ package dev.assetmanagerd.storage.s3;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
-@MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+@MethodSource("dev.assetmanagerd.testsupport.RealServer#chosen")
 class RealServerPartsTest extends S3UploadPartStoreTest {
   private final RealServer kind;
 

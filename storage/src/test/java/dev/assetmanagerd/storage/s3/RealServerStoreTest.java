@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.assetmanagerd.s3server.RealServer;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreContract;
+import dev.assetmanagerd.testsupport.RealServer;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 @Timeout(180)
 @ParameterizedClass(allowZeroInvocations = true)
-@MethodSource("dev.assetmanagerd.s3server.RealServer#chosen")
+@MethodSource("dev.assetmanagerd.testsupport.RealServer#chosen")
 class RealServerStoreTest extends BlobStoreContract {
   private static final Path PAGE = Path.of("../docs/operations/storage.md");
 

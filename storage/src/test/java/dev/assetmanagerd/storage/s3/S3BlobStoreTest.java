@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobSidecar;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.BlobStoreContract;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

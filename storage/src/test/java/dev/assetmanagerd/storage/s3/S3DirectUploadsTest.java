@@ -4,7 +4,6 @@ import static dev.assetmanagerd.storage.blob.BlobReaderContract.digest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.DirectUploads;
 import dev.assetmanagerd.storage.blob.DirectUploads.SignedRequest;
@@ -13,6 +12,7 @@ import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.UploadChangedException;
 import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

@@ -6,13 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.assetmanagerd.s3server.Fault;
-import dev.assetmanagerd.s3server.FaultProxy;
-import dev.assetmanagerd.s3server.ProxiedRequest;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobStat;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.storage.blob.Sha256;
+import dev.assetmanagerd.testsupport.Fault;
+import dev.assetmanagerd.testsupport.FaultProxy;
+import dev.assetmanagerd.testsupport.ProxiedRequest;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.file.Files;

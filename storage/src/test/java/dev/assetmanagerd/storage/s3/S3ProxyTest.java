@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.assetmanagerd.s3server.FreePorts;
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.http.WebProxy;
+import dev.assetmanagerd.testsupport.FreePorts;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

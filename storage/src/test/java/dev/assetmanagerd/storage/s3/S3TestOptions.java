@@ -1,7 +1,7 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.http.WebProxy;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.storage.s3;
 
-import dev.assetmanagerd.s3server.S3Server;
 import dev.assetmanagerd.storage.blob.BlobPartsContract;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.UploadPartStore;
+import dev.assetmanagerd.testsupport.S3Server;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

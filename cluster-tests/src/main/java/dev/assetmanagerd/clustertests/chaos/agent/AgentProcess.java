@@ -11,7 +11,7 @@ import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.chaos.nemesis.PowerLossDisk;
 import dev.assetmanagerd.clustertests.network.Shell;
 import dev.assetmanagerd.process.FailPoint;
-import dev.assetmanagerd.s3server.FreePorts;
+import dev.assetmanagerd.testsupport.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.chaos.check.CheckNames;
 import dev.assetmanagerd.clustertests.chaos.nemesis.FaultPrerequisite;
 import dev.assetmanagerd.clustertests.chaos.nemesis.PowerLossDisk;
-import dev.assetmanagerd.s3server.TcpRelay;
+import dev.assetmanagerd.testsupport.TcpRelay;
 import dev.assetmanagerd.vm.v1.SaveRunningVmRequest;
 import io.grpc.Status.Code;
 import java.io.IOException;

@@ -4,7 +4,7 @@ import dev.assetmanagerd.clustertests.Node;
 import dev.assetmanagerd.clustertests.builderd.v1.Behaviour;
 import dev.assetmanagerd.clustertests.builderd.v1.Behaviour.Creating;
 import dev.assetmanagerd.clustertests.builderd.v1.Behaviour.Result;
-import dev.assetmanagerd.s3server.Fault;
+import dev.assetmanagerd.testsupport.Fault;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -7,7 +7,7 @@ import dev.assetmanagerd.clustertests.builderd.BuilderdStandIn;
 import dev.assetmanagerd.clustertests.chaos.history.HistoryWriter;
 import dev.assetmanagerd.clustertests.network.Namespaces;
 import dev.assetmanagerd.clustertests.network.SlowLoopback;
-import dev.assetmanagerd.s3server.FaultProxy;
+import dev.assetmanagerd.testsupport.FaultProxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

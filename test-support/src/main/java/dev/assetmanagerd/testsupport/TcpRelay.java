@@ -1,4 +1,4 @@
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.LifecycleMethodExecutionExceptionHandler;

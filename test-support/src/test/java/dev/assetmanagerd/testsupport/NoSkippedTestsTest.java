@@ -1,4 +1,4 @@
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;

@@ -1,5 +1,5 @@
 /** Tests of the fault proxy and the free ports. */
 @NullMarked
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,4 @@
-package dev.assetmanagerd.s3server;
+package dev.assetmanagerd.testsupport;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Metadata;
