@@ -1,19 +1,13 @@
 package dev.assetmanagerd.registry;
 
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.log.v1.EditVm;
-import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.CommandType;
 import dev.assetmanagerd.registry.command.RegistryFeatures;
+import dev.assetmanagerd.registry.legacy.LegacyFieldLevels;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
-import dev.assetmanagerd.registry.table.blob.StoreRows;
-import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
-import dev.assetmanagerd.vm.v1.HostState;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -50,161 +44,8 @@ public final class FormatLevels {
   public static int neededBy(Command command) {
     CommandType<?, ?> type = RegistryFeatures.typeOf(command);
     int kind = type == null ? BASE : type.since().level();
-    // Some fields need a higher format level than the command that contains them.
-    if (command.hasOrigin() || QuotaAccounting.isNeededBy(command)) {
-      kind = Math.max(kind, FormatFeature.AUDIT.level());
-    }
-    if (isAboutUndeleting(command) || !command.getRegisterAsset().getSignature().isEmpty()) {
-      kind = Math.max(kind, FormatFeature.UNDELETE.level());
-    }
-    if (command.getRegisterAsset().getMoreSignaturesCount() > 0) {
-      kind = Math.max(kind, FormatFeature.SIGNATURE_LISTS.level());
-    }
-    if (command.getMoveChannel().getWarmPercent() != 0) {
-      kind = Math.max(kind, FormatFeature.WARM_HOSTS.level());
-    }
-    if (!command.getRequestBuild().getPull().isEmpty() || command.getRegisterAsset().hasBuilt()) {
-      kind = Math.max(kind, FormatFeature.PULLS.level());
-    }
-    if (command.getRequestBuild().getRebuild()
-        || command.getAdvanceBuild().getFail().getUnanswered()) {
-      kind = Math.max(kind, FormatFeature.REBUILDS.level());
-    }
-    if (command.getMarkDeleting().getCollection() != 0) {
-      kind = Math.max(kind, FormatFeature.COLLECTIONS.level());
-    }
-    if (command.getRegisterAsset().getBuilt().hasWarmMove()) {
-      kind = Math.max(kind, FormatFeature.PULL_OPTIONS.level());
-    }
-    if (!command.getOrigin().getHost().isEmpty() || command.getOrigin().getConfined()) {
-      kind = Math.max(kind, FormatFeature.HOSTS.level());
-    }
-    if (!command.getRegisterAsset().getSparseDigest().isEmpty()) {
-      kind = Math.max(kind, FormatFeature.SPARSE_DIGESTS.level());
-    }
-    if (StoreRows.storeIds(command).stream().anyMatch(id -> !id.isEmpty())) {
-      kind = Math.max(kind, FormatFeature.STORE_MOVES.level());
-    }
-    RegisterSet set = command.getRegisterSet();
-    if (set.getSnapshot().hasOrigin()
-        || command.getRecoverVm().getNote().getAncestryCount() > 0
-        || command.getRecoverVm().getNote().getRecord().getDiverged()
-        || command.getSetStoreOwner().getNext().getTakingBack()) {
-      kind = Math.max(kind, FormatFeature.RECONCILIATION.level());
-    }
-    if (set.hasSnapshot()
-        || set.getAncestorsCount() > 0
-        || set.getKeep() != 0
-        || command.getMarkDeleting().getOnlyExpired()) {
-      kind = Math.max(kind, FormatFeature.SNAPSHOTS.level());
-    }
-    if (set.getSeenRevision() != 0
-        || set.getClaim() != 0
-        || set.getSaveNumber() != 0
-        || set.hasHead()
-        || command.getReserveQuota().hasSave()
-        || set.getSnapshot().hasNote()
-        || !set.getSnapshot().getPublication().isEmpty()) {
-      kind = Math.max(kind, FormatFeature.VMS.level());
-    }
-    if (command.getTendBackups().getSpareThrough() != 0
-        || command.getRecoverErasure().getErasure().getSparedLocationsCount() > 0) {
-      kind = Math.max(kind, FormatFeature.SPARED_BLOBS.level());
-    }
-    if (command.getMarkDeleting().getKeepKernels()) {
-      kind = Math.max(kind, FormatFeature.KEPT_KERNELS.level());
-    }
-    if (command.getMarkDeleting().hasCheck()
-        || !command.getMarkDeleting().getRule().isEmpty()
-        || command.getAcquireLeases().getNoUse()
-        || command.getReleaseLeases().getNoUse()) {
-      kind = Math.max(kind, FormatFeature.RETENTION.level());
-    }
-    if (command.getRecoverVm().getNote().hasReplaced()) {
-      kind = Math.max(kind, FormatFeature.REPLACED_SAVES.level());
-    }
-    if (set.getFilesShareLabels()) {
-      kind = Math.max(kind, FormatFeature.LAYERS.level());
-    }
-    if (isAboutRuns(command) || set.getSnapshot().getNote().getUses().getImageRequiresCount() > 0) {
-      kind = Math.max(kind, FormatFeature.VM_RUNS.level());
-    }
-    if (needsVmIdentity(command)) {
-      kind = Math.max(kind, FormatFeature.VM_IDENTITY.level());
-    }
-    if (command.getRecoverErasure().getErasure().getUidsCount() > 0
-        || !command.getEraseVm().getAfterUid().isEmpty()
-        || hasUids(command.getRecoverVm().getNote())) {
-      kind = Math.max(kind, FormatFeature.BLOB_WRITERS.level());
-    }
-    if (command.getIdempotency().hasStamp()) {
-      kind = Math.max(kind, FormatFeature.FINAL_REFUSALS.level());
-    }
-    if (command.getSyncVm().getState().getNotStarted()
-        || set.getHead().getClaim() != 0
-        || command.getRecoverVm().getNote().getRecord().getResultsCount() > 0) {
-      kind = Math.max(kind, FormatFeature.CLAIM_RESULTS.level());
-    }
-    if (command.getOrigin().hasScope()) {
-      kind = Math.max(kind, FormatFeature.SCOPES.level());
-    }
-    if (!set.getHead().getOriginChannel().isEmpty()
-        || !command.getRecoverVm().getNote().getRecord().getOriginChannel().isEmpty()) {
-      kind = Math.max(kind, FormatFeature.VM_ORIGIN_CHANNELS.level());
-    }
-    if (command.getExpectedAssetsCount() > 0
-        || command.hasExpectedChannel()
-        || command.getPurgeDeleted().getNumber() != 0) {
-      kind = Math.max(kind, FormatFeature.EXACT_OBJECTS.level());
-    }
-    if (set.getHead().getMoreFallbacksCount() > 0) {
-      kind = Math.max(kind, FormatFeature.ALL_FALLBACKS.level());
-    }
-    if (command.getRegisterAsset().hasArrival()
-        || command.getRequestBuild().getByOperator()
-        || command.getEndWarming().getOfImage()) {
-      kind = Math.max(kind, FormatFeature.IMAGE_NAMES.level());
-    }
-    return command.hasRaiseFormatLevel()
-        ? Math.max(kind, command.getRaiseFormatLevel().getLevel())
-        : kind;
-  }
-
-  private static boolean hasUids(VmNote record) {
-    return record.getRecord().getWritesRecorded()
-        || record.getWrittenLocationsCount() > 0
-        || record.getEarlierCount() > 0
-        || record.getSavesList().stream().anyMatch(save -> !save.getSnapshot().getUid().isEmpty());
-  }
-
-  private static boolean needsVmIdentity(Command command) {
-    NewHead head = command.getRegisterSet().getHead();
-    EditVm edit = command.hasEditVm() ? command.getEditVm() : head.getEdit();
-    return !edit.getUid().isEmpty()
-        || edit.getRequiresCount() > 0
-        || !head.getImage().isEmpty()
-        || head.getWarningsCount() > 0
-        || !head.getIntactSave().isEmpty()
-        || !head.getIntactCheckpoint().isEmpty()
-        || !command.getRegisterSet().getSnapshot().getImage().isEmpty()
-        || !command.getRemoveVm().getUid().isEmpty()
-        || !command.getEraseVm().getUid().isEmpty();
-  }
-
-  private static boolean isAboutRuns(Command command) {
-    HostState state = command.getSyncVm().getState();
-    return state.getStep() == HostState.Step.STEP_RECLAIM
-        || !state.getUid().isEmpty()
-        || state.getHeldEpoch() != 0
-        || state.getHeldSequence() != 0
-        || state.getOwner().getRun() != 0
-        || !command.getForceRelease().getOwnershipToken().isEmpty()
-        || !command.getForceRelease().getDirectory().isEmpty();
-  }
-
-  private static boolean isAboutUndeleting(Command command) {
-    return command.getMarkDeleting().getUndeleteMillis() != 0
-        || command.getMarkDeleting().getPurgeDeleted();
+    int fields = Math.max(LegacyFieldLevels.neededBy(command), DeclaredLevels.neededBy(command));
+    return Math.max(Math.max(kind, fields), command.getRaiseFormatLevel().getLevel());
   }
 
   /** The lowest format level that supports all these commands. */

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Sets;
 import com.google.common.io.Resources;
 import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.assetmanagerd.agent.v1.AgentState;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
@@ -33,6 +34,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -49,6 +51,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class StoredFormatTest {
   private static final String FILE = "stored-format.txt";
+
+  /** {@code LegacyFieldLevels} has the rules up to this level. */
+  private static final int LAST_UNDECLARED_LEVEL = 12;
 
   /** Counts, copies of other columns, keys that only order rows, and the applied position. */
   private static final String NOT_HASHED =
@@ -90,6 +95,61 @@ class StoredFormatTest {
           .as(kind.getName())
           .isEqualTo(levels.get(line(kind)));
     }
+  }
+
+  /** Without the declaration, a leader could append an entry that halts the older nodes. */
+  @Test
+  void everyNewFieldOfAnOlderCommandDeclaresItsLevel() throws IOException {
+    Map<String, Integer> levels = levels();
+    Set<String> visited = new HashSet<>();
+    for (FieldDescriptor field : Command.getDescriptor().getFields()) {
+      // The handler of a command declares its level.
+      int implied = field.getRealContainingOneof() == null ? 0 : levels.get(line(field));
+      checkDeclarations(field, Math.max(LAST_UNDECLARED_LEVEL, implied), levels, visited);
+    }
+  }
+
+  private static void checkDeclarations(
+      FieldDescriptor field, int implied, Map<String, Integer> levels, Set<String> visited) {
+    if (!visited.add(field.getFullName() + " " + implied)) {
+      return;
+    }
+    int level = checkDeclaration(line(field), DeclaredLevels.since(field), implied, levels);
+    if (field.getType() == FieldDescriptor.Type.MESSAGE) {
+      for (FieldDescriptor inner : field.getMessageType().getFields()) {
+        checkDeclarations(inner, level, levels, visited);
+      }
+    } else if (field.getType() == FieldDescriptor.Type.ENUM) {
+      for (EnumValueDescriptor value : field.getEnumType().getValues()) {
+        checkDeclaration(line(value), DeclaredLevels.since(value), level, levels);
+      }
+    }
+  }
+
+  /** Returns the level that a command with this field or value needs at least. */
+  private static int checkDeclaration(
+      String line, int declared, int implied, Map<String, Integer> levels) {
+    int level = levels.getOrDefault(line, FormatLevels.HIGHEST);
+    if (level > implied || declared != 0) {
+      assertThat(declared)
+          .as("the option (since) or (value_since) of %s", line)
+          .isEqualTo(level)
+          .isGreaterThan(LAST_UNDECLARED_LEVEL);
+    }
+    return Math.max(level, implied);
+  }
+
+  @Test
+  void aDeclaredLevelCountsAtAnyDepthIfItsFieldIsSet() {
+    Command.Builder command = Command.newBuilder();
+    command.getAdvanceBuildBuilder().getFailBuilder().setError("lost");
+    assertThat(FormatLevels.neededBy(command.build())).isLessThanOrEqualTo(3);
+
+    command.getAdvanceBuildBuilder().getFailBuilder().setUnanswered(true);
+    assertThat(FormatLevels.neededBy(command.build())).isEqualTo(13);
+
+    command.getRegisterAssetBuilder().getArrivalBuilder();
+    assertThat(FormatLevels.neededBy(command.build())).as("an empty message").isEqualTo(13);
   }
 
   private static Map<String, Integer> levels() throws IOException {
@@ -136,12 +196,13 @@ class StoredFormatTest {
       if (field.getType() == FieldDescriptor.Type.MESSAGE) {
         collect(field.getMessageType(), lines);
       } else if (field.getType() == FieldDescriptor.Type.ENUM) {
-        field
-            .getEnumType()
-            .getValues()
-            .forEach(value -> lines.add(value.getFullName() + " = " + value.getNumber()));
+        field.getEnumType().getValues().forEach(value -> lines.add(line(value)));
       }
     }
+  }
+
+  private static String line(EnumValueDescriptor value) {
+    return value.getFullName() + " = " + value.getNumber();
   }
 
   private static String line(FieldDescriptor field) {
