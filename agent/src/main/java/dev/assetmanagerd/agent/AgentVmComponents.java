@@ -5,7 +5,7 @@ import dev.assetmanagerd.agent.image.HostImagePrefetcher;
 import dev.assetmanagerd.agent.image.KeptVersions;
 import dev.assetmanagerd.agent.save.AcceptedSaveCalls;
 import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
-import dev.assetmanagerd.agent.save.SaveCallHandler;
+import dev.assetmanagerd.agent.save.SaveRunner;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
@@ -35,7 +35,7 @@ final class AgentVmComponents {
   final VmDirectoryRecords directories;
   final SaveJournal journal;
   final UploadQueue uploads;
-  final SaveCallHandler saveCalls;
+  final SaveRunner saveCalls;
   final AcceptedSaveCalls acceptedSaves;
   final HostVmCalls service;
 
@@ -98,7 +98,7 @@ final class AgentVmComponents {
             with.failPoints());
 
     saveCalls =
-        new SaveCallHandler(
+        new SaveRunner(
             assets.cluster,
             assets.lookup,
             preparation,

@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent;
 
 import com.google.common.collect.ListMultimap;
 import com.google.common.collect.Multimaps;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
@@ -36,7 +36,7 @@ final class ErasedSaves {
    *
    * @param claimed the uid of the save's claim, if the host still has that
    */
-  static boolean include(Erasure erasure, Publication entry, Optional<String> claimed) {
+  static boolean include(Erasure erasure, SaveEntry entry, Optional<String> claimed) {
     if (erasure.getUidsCount() == 0) {
       return includeWithoutUids(erasure, entry, claimed);
     }
@@ -56,18 +56,18 @@ final class ErasedSaves {
    * Whether a pending save comes from one that the erasure covers. It can still belong to a later
    * VM that has adopted the directory, or to another cluster's.
    */
-  static boolean mayInclude(Erasure erasure, Publication entry) {
+  static boolean mayInclude(Erasure erasure, SaveEntry entry) {
     long seen = entry.getSet().getSeenRevision(); // 0 and 1 stand for none
     boolean coversEarlierVms = erasure.getSuccessorCreatedAt() == 0;
     return seen > 1 && seen < erasure.getRevision() && (coversEarlierVms || uidOf(entry).isEmpty());
   }
 
-  private static String uidOf(Publication entry) {
+  private static String uidOf(SaveEntry entry) {
     return entry.getContent().getInfo().getUid();
   }
 
   private static boolean includeWithoutUids(
-      Erasure erasure, Publication entry, Optional<String> claimed) {
+      Erasure erasure, SaveEntry entry, Optional<String> claimed) {
     long seen = entry.getSet().getSeenRevision();
     long claim = entry.getSet().getClaim();
     if (seen >= erasure.getRevision()) {

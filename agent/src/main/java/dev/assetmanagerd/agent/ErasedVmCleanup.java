@@ -3,14 +3,14 @@ package dev.assetmanagerd.agent;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.catalog.OfflineCatalog;
-import dev.assetmanagerd.agent.save.SaveCallHandler;
+import dev.assetmanagerd.agent.save.SaveRunner;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.agent.vm.HostVmCalls;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  */
 record ErasedVmCleanup(
     HostVmCalls vms,
-    SaveCallHandler saves,
+    SaveRunner saves,
     SaveJournal journal,
     UploadQueue uploads,
     SetFiles setFiles,
@@ -56,7 +56,7 @@ record ErasedVmCleanup(
     // First, because a save that ends meanwhile may be too late to be discarded.
     boolean wasSaving = erasures.stream().map(Erasure::getName).anyMatch(saves::isSaving);
     for (Erasure erasure : erasures) {
-      for (Publication entry : Lists.reverse(journal.pendingOf(erasure.getName()))) {
+      for (SaveEntry entry : Lists.reverse(journal.pendingOf(erasure.getName()))) {
         if (ErasedSaves.include(erasure, entry, vms.uidOf(entry.getSet().getClaim()))
             && uploads.discard(entry)) {
           log.info("save {} is discarded, because its VM was erased", entry.getSet().getId());
@@ -126,7 +126,7 @@ record ErasedVmCleanup(
     }
 
     Stream.concat(
-            journal.pending().stream().map(Publication::getParent),
+            journal.pending().stream().map(SaveEntry::getParent),
             directories.all().stream()
                 .map(DirectoryRecord::getLast)
                 .filter(set -> !isOfErasedVm(set, erased)))

@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.set.v1.SnapshotDetails;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.util.List;
@@ -28,14 +28,14 @@ class ErasedSavesTest {
     return save.build();
   }
 
-  private static Publication.Builder pending(String uid, long seen, long claim, long acceptedAt) {
-    Publication.Builder entry = Publication.newBuilder().setAcceptedAt(acceptedAt);
+  private static SaveEntry.Builder pending(String uid, long seen, long claim, long acceptedAt) {
+    SaveEntry.Builder entry = SaveEntry.newBuilder().setAcceptedAt(acceptedAt);
     entry.getSetBuilder().setSeenRevision(seen).setClaim(claim);
     entry.getContentBuilder().setInfo(save(uid, seen));
     return entry;
   }
 
-  private static boolean discards(Erasure erasure, Publication.Builder entry) {
+  private static boolean discards(Erasure erasure, SaveEntry.Builder entry) {
     return ErasedSaves.include(erasure, entry.build(), Optional.empty());
   }
 
@@ -61,7 +61,7 @@ class ErasedSavesTest {
 
   @Test
   void lostSaveOfAForgottenVmGoesWithItsNameButNotWithAnotherUid() {
-    Publication.Builder lost = pending("forgotten", 3, 7, 0).setLost("the VM was deleted");
+    SaveEntry.Builder lost = pending("forgotten", 3, 7, 0).setLost("the VM was deleted");
     Erasure ofOneVm = ERASURE.toBuilder().setSuccessorCreatedAt(900).build();
 
     assertThat(discards(ERASURE, lost)).isTrue();

@@ -163,7 +163,7 @@ public final class AssetReads {
 
   private static RuntimeException withoutSave(RegistryView view, String field, String name) {
     ErrorReason reason =
-        view.snapshots()
+        view.saves()
             .vms()
             .live(name)
             .map(vm ->
@@ -179,9 +179,7 @@ public final class AssetReads {
   public static String resolved(RegistryView view, String field, String reference) {
     Optional<String> vm = FieldChecks.vmOf(reference);
     if (vm.isPresent()) {
-      return view.snapshots()
-          .newest(vm.get())
-          .orElseThrow(() -> withoutSave(view, field, vm.get()));
+      return view.saves().newest(vm.get()).orElseThrow(() -> withoutSave(view, field, vm.get()));
     }
     String id = ChannelRules.isName(reference) ? view.channels().resolve(reference) : reference;
     if (ChannelRules.isName(id)) {

@@ -12,7 +12,7 @@ import java.util.Optional;
  */
 public record RetainedSaveDescription(String id, String vm, String checkpoint, boolean head) {
   public static Optional<RetainedSaveDescription> find(RegistryView view, String id) {
-    SaveRows saves = view.snapshots();
+    SaveRows saves = view.saves();
     return saves
         .keeper(id)
         .map(vm ->

@@ -3,7 +3,6 @@ package dev.assetmanagerd.backup;
 import com.google.common.collect.HashMultimap;
 import com.google.common.collect.SetMultimap;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.recovery.RecoveryRecordFiles;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.blob.BlobQueries;
@@ -11,6 +10,7 @@ import dev.assetmanagerd.registry.table.blob.ErasureRows;
 import dev.assetmanagerd.storage.blob.BlobListing;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.FingerprintSet;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordFiles;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -129,7 +129,7 @@ public record BackupBlobCheck(long checked, long missing, List<String> locations
                     || erasedWith.contains(save.getVm())
                     || erasedUids.contains(
                         save.getUid().isEmpty()
-                            ? view.snapshots().vms().uid(save.getVm())
+                            ? view.saves().vms().uid(save.getVm())
                             : save.getUid()));
   }
 }

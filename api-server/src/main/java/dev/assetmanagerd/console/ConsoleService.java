@@ -69,7 +69,7 @@ public final class ConsoleService implements AutoCloseable {
   }
 
   private GetOverviewResponse withCounts(RegistryView view) {
-    VmRows vms = view.snapshots().vms();
+    VmRows vms = view.saves().vms();
     return settings.toBuilder().setVms(vms.count()).setSaves(vms.countSaves()).build();
   }
 

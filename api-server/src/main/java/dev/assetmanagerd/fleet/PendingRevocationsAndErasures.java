@@ -63,8 +63,8 @@ public record PendingRevocationsAndErasures(
         ? List.of()
         : registry.readLocal(view ->
             report.getClaimsMap().values().stream()
-                .filter(claim ->
-                    view.snapshots().vms().get(claim.getName()).getClaim() != claim.getClaim())
+                .filter(
+                    claim -> view.saves().vms().get(claim.getName()).getClaim() != claim.getClaim())
                 .map(HostState::getName)
                 .toList());
   }

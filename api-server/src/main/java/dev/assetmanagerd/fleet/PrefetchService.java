@@ -141,7 +141,7 @@ public final class PrefetchService {
         hosts.getAgentsList().stream().map(Agent::getId).collect(Collectors.toSet());
     Predicate<String> chosen = host -> request.getHosts().isEmpty() || listed.contains(host);
     return registry.readLocal(view -> {
-      VmRows vms = view.snapshots().vms();
+      VmRows vms = view.saves().vms();
       return hosts
           .putAllOwnedVms(Maps.filterKeys(vms.owners(), chosen::test))
           .addAllPending(

@@ -60,7 +60,7 @@ public final class ReportingAgents implements AutoCloseable {
     Agent agent = Agent.getDefaultInstance();
     Map<String, Host> holdings = Map.of();
     Map<String, HostState> claims = Map.of();
-    SnapshotsOnHost snapshots = SnapshotsOnHost.UNKNOWN;
+    SavesOnHost snapshots = SavesOnHost.UNKNOWN;
     long reportedNanos;
 
     /** From the last report, until {@link #takePrepared} gets it. */
@@ -132,10 +132,8 @@ public final class ReportingAgents implements AutoCloseable {
           "agent.id: %s is the id of another agent, %s; set HOST_ID to a unique id"
               .formatted(ApiErrors.quoted(agent.getId()), known.agent.getIdentity()));
     }
-    SnapshotsOnHost snapshots =
-        report.hasSnapshots()
-            ? known.snapshots.after(report.getSnapshots())
-            : SnapshotsOnHost.UNKNOWN;
+    SavesOnHost snapshots =
+        report.hasSnapshots() ? known.snapshots.after(report.getSnapshots()) : SavesOnHost.UNKNOWN;
     reserve(known, heapBytes(known, report) + snapshots.heapBytes());
     agents.put(agent.getId(), known);
     known.agent = agent.toBuilder().setNodeId(nodeId).clearSilentMillis().build();

@@ -1,11 +1,11 @@
 package dev.assetmanagerd.garbage;
 
-import dev.assetmanagerd.recovery.DeletionRights;
-import dev.assetmanagerd.recovery.RecoveryFeature;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.storage.blob.BlobStoreUnavailableException;
 import dev.assetmanagerd.store.StoreOwnership;
+import dev.assetmanagerd.vm.recovery.DeletionRights;
+import dev.assetmanagerd.vm.recovery.RecoveryFeature;
 import java.util.List;
 import java.util.function.Predicate;
 

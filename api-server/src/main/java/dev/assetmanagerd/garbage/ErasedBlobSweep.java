@@ -2,9 +2,9 @@ package dev.assetmanagerd.garbage;
 
 import com.google.common.collect.Maps;
 import dev.assetmanagerd.base.JobSchedule;
-import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.leader.LeaderJob;
+import dev.assetmanagerd.vm.erasure.ErasureRecords;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;
 import java.time.Duration;

@@ -278,10 +278,10 @@ final class GarbageCollection {
   }
 
   /** Deletes the snapshots that their VMs do not keep. */
-  void deleteExpiredSnapshots(long term) {
+  void deleteExpiredSaves(long term) {
     boolean more = expiries.isDue();
     while (more && leader.holds(term)) {
-      List<String> ids = registry.readLocal(view -> view.snapshots().deletable(SNAPSHOTS_AT_ONCE));
+      List<String> ids = registry.readLocal(view -> view.saves().deletable(SNAPSHOTS_AT_ONCE));
       ListMultimap<Duration, Asset> expired =
           registry.readLocal(view ->
               Multimaps.index(
@@ -318,7 +318,7 @@ final class GarbageCollection {
 
   /** Replacing a save is no mistake that somebody notices a day later. Deleting a VM can be one. */
   private Duration undeleteWindow(RegistryView view, Asset snapshot) {
-    return view.snapshots()
+    return view.saves()
         .replacedIn(snapshot.getId())
         .flatMap(vm ->
             options

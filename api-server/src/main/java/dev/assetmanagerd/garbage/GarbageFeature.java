@@ -9,20 +9,20 @@ import dev.assetmanagerd.base.JobSchedule;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.garbage.v1.GarbageServiceGrpc;
 import dev.assetmanagerd.leader.JobRunner;
 import dev.assetmanagerd.leader.LeaderJob;
-import dev.assetmanagerd.recovery.RecoveryService;
-import dev.assetmanagerd.recovery.VmReconciler;
-import dev.assetmanagerd.recovery.VmRecovery;
 import dev.assetmanagerd.recovery.v1.RecoveryServiceGrpc;
 import dev.assetmanagerd.settings.GarbageOptions;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.storage.blob.UploadPartStore;
 import dev.assetmanagerd.store.StoreOwnership;
 import dev.assetmanagerd.usage.FreedSpace;
+import dev.assetmanagerd.vm.erasure.ErasureRecords;
+import dev.assetmanagerd.vm.recovery.RecoveryService;
+import dev.assetmanagerd.vm.recovery.VmReconciler;
+import dev.assetmanagerd.vm.recovery.VmRecovery;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -130,7 +130,7 @@ public final class GarbageFeature {
                 }
               };
       node.leaderJob("snapshot-collector", JobSchedule.every(REAPER_INTERVAL))
-          .start(asOwner.apply(collection::deleteExpiredSnapshots));
+          .start(asOwner.apply(collection::deleteExpiredSaves));
       node.leaderJob("asset-collector", JobSchedule.spread(options.interval()))
           .start(term -> {
             if (gate.rights().mayCollectImages()) {

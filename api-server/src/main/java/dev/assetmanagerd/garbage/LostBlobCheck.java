@@ -11,9 +11,8 @@ import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.feature.NodeContext;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.manifest.SetWithManifest;
-import dev.assetmanagerd.recovery.VmReconciler;
 import dev.assetmanagerd.recovery.v1.CheckStoreRequest;
 import dev.assetmanagerd.recovery.v1.CheckStoreResponse;
 import dev.assetmanagerd.recovery.v1.DamagedAsset;
@@ -23,6 +22,7 @@ import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
 import dev.assetmanagerd.storage.file.SparseChannel;
 import dev.assetmanagerd.store.StoreOwnership;
+import dev.assetmanagerd.vm.recovery.VmReconciler;
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
 import java.util.List;
@@ -104,8 +104,8 @@ record LostBlobCheck(
     return node.registry()
         .readLocal(view ->
             assets.stream()
-                .flatMap(asset -> view.snapshots().find(asset.getId()).stream())
-                .map(SnapshotRecord::getVm)
+                .flatMap(asset -> view.saves().find(asset.getId()).stream())
+                .map(SaveRecord::getVm)
                 .filter(name -> !name.isEmpty())
                 .distinct()
                 .toList());
@@ -182,11 +182,11 @@ record LostBlobCheck(
   }
 
   private static DamagedAsset describe(RegistryView view, Asset asset) {
-    String vm = view.snapshots().keeper(asset.getId()).orElse("");
+    String vm = view.saves().keeper(asset.getId()).orElse("");
     return DamagedAsset.newBuilder()
         .setAsset(asset.toBuilder().clearLabels())
         .setVm(vm)
-        .setHead(view.snapshots().newest(vm).equals(Optional.of(asset.getId())))
+        .setHead(view.saves().newest(vm).equals(Optional.of(asset.getId())))
         .build();
   }
 }

@@ -170,7 +170,7 @@ public record VmAccessGuard(RegistryAccess registry, StoreOwnership ownership, b
     /** A host must learn that its claim is over, although the VM is another's now. */
     @SuppressWarnings("unchecked") // the request is that of SyncVm
     private void tellOfEnd(HostState state) {
-      ClaimHistory history = registry.readLocal(view -> view.snapshots().vms().history(state));
+      ClaimHistory history = registry.readLocal(view -> view.saves().vms().history(state));
       sendHeaders(new Metadata());
       sendMessage((S) SyncVmResponse.newBuilder().setHistory(history).build());
       abort(Status.OK.asRuntimeException());

@@ -95,7 +95,7 @@ record VmConfinementRules(
         && !rights.has(state.getName())
         && !isClaim(state)
         && (state.getClaim() == 0
-            || view.snapshots().vms().get(state.getName()).getClaim() != state.getClaim());
+            || view.saves().vms().get(state.getName()).getClaim() != state.getClaim());
   }
 
   private static boolean isClaim(HostState state) {
@@ -323,8 +323,7 @@ record VmConfinementRules(
     if (!had) {
       shown.setAction(Change.Action.ACTION_ADDED).getVmBuilder().clearBefore();
     }
-    return rights.has(name)
-            && after.getUid().equals(VmRows.uid(name, view.snapshots().vms().get(name)))
+    return rights.has(name) && after.getUid().equals(VmRows.uid(name, view.saves().vms().get(name)))
         ? Optional.of(shown.build())
         : Optional.empty();
   }

@@ -31,7 +31,7 @@ public record NodePrepareGuard(RegistryAccess registry, boolean confines) implem
   public boolean holdsVm(Path path, VmFiles directory) throws IOException {
     return directory.find(FilePlacer.MANIFEST).isPresent()
         && registry.readLinearizableAndWait(
-            registry.deadlineAfterTransfer(), view -> view.snapshots().vms().isOwnedAt(path));
+            registry.deadlineAfterTransfer(), view -> view.saves().vms().isOwnedAt(path));
   }
 
   @Override

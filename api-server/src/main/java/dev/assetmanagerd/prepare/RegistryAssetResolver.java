@@ -17,7 +17,7 @@ import dev.assetmanagerd.lease.InternalReadLeases;
 import dev.assetmanagerd.log.v1.AcquireLeases;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.registry.RegistryView;
@@ -169,7 +169,7 @@ public final class RegistryAssetResolver implements AssetResolver {
               .orElseThrow(() ->
                   ErrorReason.ASSET_NOT_FOUND.error(field + ": no asset has the id " + quoted));
       if (asset.getStatus() == AssetStatus.ASSET_STATUS_ERROR) {
-        String vm = view.snapshots().find(id).map(SnapshotRecord::getVm).orElse("");
+        String vm = view.saves().find(id).map(SaveRecord::getVm).orElse("");
         if (!vm.isEmpty()) {
           throw ErrorReason.SAVE_DAMAGED.addTo(
               ApiErrors.failedPrecondition(
@@ -258,7 +258,7 @@ public final class RegistryAssetResolver implements AssetResolver {
             .map(member -> described(view, member))
             .toList(),
         (SetWithManifest.isSet(asset)
-                ? view.snapshots().info(asset.getId())
+                ? view.saves().info(asset.getId())
                 : Optional.<SnapshotDetails>empty())
             .orElse(SnapshotDetails.getDefaultInstance()),
         view.context().standings().described(asset),

@@ -14,8 +14,8 @@ import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.manifest.Manifests;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.manifest.SetWithManifest;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -57,7 +57,7 @@ record ResolvedSetRequest(
     if (!snapshot && (request.hasVm() || request.getManifest().getProofsCount() > 0)) {
       throw ApiErrors.invalid(request.hasVm() ? "vm" : "proofs", "is only for snapshots");
     }
-    SnapshotRequestChecks.check(request);
+    SaveRequestChecks.check(request);
     node.signatures().announced(wanted, request.getSignaturesList());
     ResolvedSetRequest unresolved =
         new ResolvedSetRequest(
@@ -81,7 +81,7 @@ record ResolvedSetRequest(
                 FieldChecks.MAX_NAME_CHARS))
         .setType(AssetType.ASSET_TYPE_SET)
         .setBackend(node.settings().backend())
-        .putAllLabels(SnapshotFields.labels(node.registry(), request))
+        .putAllLabels(SaveFields.labels(node.registry(), request))
         .setCreatedBy(
             FieldChecks.text("created_by", request.getCreatedBy(), FieldChecks.MAX_NAME_CHARS))
         .build();
@@ -121,7 +121,7 @@ record ResolvedSetRequest(
   private ResolvedSetRequest resolve(RegistryView view) {
     RegisterSet.Builder registration = command.toBuilder();
     if (snapshot) {
-      registration.mergeFrom(SnapshotFields.of(request));
+      registration.mergeFrom(SaveFields.of(request));
     }
     SetMembers.Resolved found =
         SetMembers.resolve(view, request.getManifest(), snapshot, node.settings().maxBytes());
@@ -235,7 +235,7 @@ record ResolvedSetRequest(
         .readLocal(view -> {
           Optional<Asset> existing = view.asset(set.getId());
           if (existing.isEmpty()) {
-            view.quotaRefusal(owners, SnapshotFields.withLikelyBases(view, command, newFiles()))
+            view.quotaRefusal(owners, SaveFields.withLikelyBases(view, command, newFiles()))
                 .ifPresent(refusal -> {
                   var _ = RegistryAccess.accepted(refusal);
                 });
@@ -243,7 +243,7 @@ record ResolvedSetRequest(
               || existing.get().getStatus() != AssetStatus.ASSET_STATUS_ERROR) {
             throw ApiErrors.alreadyExists("id: asset " + ApiErrors.quoted(set.getId()) + " exists");
           }
-          return SnapshotFields.verdict(view, command);
+          return SaveFields.verdict(view, command);
         });
   }
 }

@@ -9,7 +9,7 @@ import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.connect.limits.CallMemory;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.manifest.SetWithManifest;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
@@ -42,7 +42,7 @@ public final class SetListing {
       response.setNextPageToken(AssetReads.token(page, query));
     } else {
       sets =
-          view.snapshots().of(FieldChecks.id("vm", request.getVm())).stream()
+          view.saves().of(FieldChecks.id("vm", request.getVm())).stream()
               .flatMap(id -> view.asset(id).stream())
               .peek(CallMemory::keep)
               .toList();
@@ -54,14 +54,13 @@ public final class SetListing {
   }
 
   public static SetSummary summary(RegistryView view, Asset set) {
-    SnapshotRecord snapshot =
-        view.snapshots().find(set.getId()).orElse(SnapshotRecord.getDefaultInstance());
+    SaveRecord snapshot = view.saves().find(set.getId()).orElse(SaveRecord.getDefaultInstance());
     return SetSummary.newBuilder()
         .setAsset(set)
         .setVm(snapshot.getVm())
         .setParent(snapshot.getParent())
         .setNote(snapshot.getNote())
-        .setState(state(view.snapshots(), set, snapshot.getVm()))
+        .setState(state(view.saves(), set, snapshot.getVm()))
         .setFullBytes(
             SetWithManifest.of(set, view.metadata(set.getId()).orElse(ByteString.EMPTY), Map.of())
                 .fullBytes())

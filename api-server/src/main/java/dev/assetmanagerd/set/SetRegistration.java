@@ -25,7 +25,6 @@ import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection;
 import dev.assetmanagerd.log.v1.ReserveQuota;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.CreateSetResponse;
@@ -41,6 +40,7 @@ import dev.assetmanagerd.transfer.QuotaReservation;
 import dev.assetmanagerd.transfer.SetBlobWriter;
 import dev.assetmanagerd.transfer.UploadCommitter;
 import dev.assetmanagerd.transfer.Uploads;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -344,7 +344,7 @@ final class SetRegistration implements AutoCloseable {
                 view ->
                     view.erasures().lastOf(request.getVm().getName()).isPresent()
                             && view.asset(plan.wanted().getId()).isEmpty()
-                        ? view.snapshots().conflict(plan.command())
+                        ? view.saves().conflict(plan.command())
                         : Optional.empty());
     if (conflict.isPresent()) {
       throw ApiErrors.rejected(

@@ -19,7 +19,6 @@ import dev.assetmanagerd.log.v1.NewHead;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.SetWithManifest;
-import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
@@ -39,6 +38,7 @@ import dev.assetmanagerd.store.StoreOwnership;
 import dev.assetmanagerd.transfer.SetBlobWriter;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -156,7 +156,7 @@ public record SetService(
             view.metadata(set.getId()).orElse(ByteString.EMPTY),
             SetWithManifest.idsOf(members));
     GetSetResponse.Builder response = GetSetResponse.newBuilder();
-    view.snapshots().info(set.getId()).ifPresent(response::setSnapshot);
+    view.saves().info(set.getId()).ifPresent(response::setSnapshot);
     return response
         .setAsset(set)
         .addAllMembers(members)

@@ -87,14 +87,14 @@ final class DeletionPlan {
 
   /** Returns whether DeleteVm would delete or erase the VM. */
   boolean deleteVm(String name, boolean force) {
-    VmRows vms = view.snapshots().vms();
+    VmRows vms = view.saves().vms();
     Optional<VmRecord> vm = vms.live(name);
     if (vm.isEmpty()
         ? !erases || vms.find(name).isEmpty()
         : !force && VmRows.busy(name, vm.get()).isPresent()) {
       return false;
     }
-    for (String id : view.snapshots().of(name)) {
+    for (String id : view.saves().of(name)) {
       delete(live(id).orElseThrow(), undeleteMillis, erases ? isTarget(id) : isKept(id));
     }
     if (erases) {

@@ -78,7 +78,7 @@ public final class HostClaimRecovery {
 
   private boolean isUnknown(HostState claim) {
     return registry.readLocal(view -> {
-      VmRows vms = view.snapshots().vms();
+      VmRows vms = view.saves().vms();
       return vms.get(claim.getName()).getClaim() != claim.getClaim()
           && !vms.history(claim).getEnded();
     });
@@ -107,6 +107,6 @@ public final class HostClaimRecovery {
 
   private <T> T read(Function<VmRows, T> query) {
     return registry.readLinearizableAndWait(
-        registry.deadline(), view -> query.apply(view.snapshots().vms()));
+        registry.deadline(), view -> query.apply(view.saves().vms()));
   }
 }

@@ -11,8 +11,8 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.SyncVm;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.VmRequestChecks;
-import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.registry.RegistryView;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.vm.v1.ClaimHistory;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.OwnerServiceGrpc;
@@ -101,7 +101,7 @@ public record OwnerService(
         || state.getStep() == HostState.Step.STEP_ADOPT) {
       return false;
     }
-    VmRecord vm = registry.readLocal(view -> view.snapshots().vms().get(state.getName()));
+    VmRecord vm = registry.readLocal(view -> view.saves().vms().get(state.getName()));
     return vm.getClaim() != claim && !vm.getEndedClaimsList().contains(claim);
   }
 
@@ -115,7 +115,7 @@ public record OwnerService(
             ? !state.getLastSave().isEmpty()
             : state.getStep() == HostState.Step.STEP_REPORT && state.getClaim() != 0;
     Function<RegistryView, Boolean> unknown =
-        view -> !view.snapshots().vms().get(state.getName()).getManaged();
+        view -> !view.saves().vms().get(state.getName()).getManaged();
     return granted
         && registry.readLocal(unknown)
         && registry.readLinearizableAndWait(registry.deadline(), unknown);

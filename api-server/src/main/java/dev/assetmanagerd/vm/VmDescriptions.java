@@ -47,7 +47,7 @@ import java.util.Map;
 public record VmDescriptions(RegistryView view, long nowSeconds) {
 
   VmRows rows() {
-    return view.snapshots().vms();
+    return view.saves().vms();
   }
 
   VmRecord live(String field, String name) {
@@ -68,7 +68,7 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
 
   /** Describes a VM that has a record, with all its saves. */
   public Vm.Builder describe(String name) {
-    Vm.Builder vm = describe(name, view.snapshots().kept(name));
+    Vm.Builder vm = describe(name, view.saves().kept(name));
     if (vm.hasHead()) {
       view.asset(vm.getHead().getImage()).map(Asset::getName).ifPresent(vm::setImageName);
       Asset head = view.asset(vm.getHead().getId()).orElseThrow();
@@ -136,7 +136,7 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
 
   /** The first save of an imported VM has no parent, and one from a host has a publication. */
   private boolean isInitial(VmRecord vm, String id) {
-    var save = view.snapshots().find(id).orElseThrow();
+    var save = view.saves().find(id).orElseThrow();
     return vm.getManaged()
         && save.getNumber() == vm.getFirstNumber() + 1
         && !save.getParent().isEmpty()
@@ -159,7 +159,7 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
   /** The options that a VM takes from its head at its first claim. */
   public VmOptions ofHead(String name) {
     VmOptions.Builder options = VmOptions.newBuilder();
-    view.snapshots()
+    view.saves()
         .newest(name)
         .filter(any -> !rows().get(name).getManaged())
         .ifPresent(head -> {
@@ -187,7 +187,7 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
     SetSummary summary = SetListing.summary(view, set);
     Variant variant = variant(set);
     boolean resume = !VmFileRole.vmmFiles(variant, summary.getNote()).isEmpty();
-    var record = view.snapshots().find(id).orElseThrow();
+    var record = view.saves().find(id).orElseThrow();
     return Save.newBuilder()
         .setId(id)
         .setCreatedAt(set.getCreatedAt())
@@ -231,13 +231,13 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
 
   private List<String> savesNamed(String field, String name, String text) {
     FieldChecks.requiredText(field, text, FieldChecks.MAX_NAME_CHARS);
-    List<String> kept = view.snapshots().kept(name);
+    List<String> kept = view.saves().kept(name);
     List<String> ids =
         kept.contains(text)
             ? List.of(text)
             : kept.stream()
                 .filter(id ->
-                    view.snapshots().find(id).orElseThrow().getNote().getCheckpoint().equals(text))
+                    view.saves().find(id).orElseThrow().getNote().getCheckpoint().equals(text))
                 .toList();
     if (ids.isEmpty()) {
       throw ErrorReason.CHECKPOINT_NOT_FOUND.error(
@@ -254,8 +254,8 @@ public record VmDescriptions(RegistryView view, long nowSeconds) {
     // A VM may have thousands of checkpoints, and only an adoption shows their size to a caller.
     List<String> saves =
         state.getStep() == HostState.Step.STEP_ADOPT
-            ? view.snapshots().kept(name)
-            : view.snapshots().newest(name).stream().toList();
+            ? view.saves().kept(name)
+            : view.saves().newest(name).stream().toList();
     rows()
         .live(name)
         .ifPresent(vm ->

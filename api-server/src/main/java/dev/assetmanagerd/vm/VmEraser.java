@@ -1,11 +1,11 @@
 package dev.assetmanagerd.vm;
 
 import dev.assetmanagerd.call.registry.RegistryAccess;
-import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.registry.table.vm.VmRows;
+import dev.assetmanagerd.vm.erasure.ErasureRecords;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.io.IOException;

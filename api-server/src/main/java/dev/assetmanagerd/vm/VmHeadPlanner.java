@@ -10,7 +10,7 @@ import dev.assetmanagerd.call.errors.VmErrors;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.NewHead;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.Manifests;
@@ -105,12 +105,12 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
 
   /** They keep a fork under the quotas of its original. */
   private Map<String, String> inheritedLabels(String set) {
-    SnapshotRecord save = vms.view().snapshots().find(set).orElse(null);
+    SaveRecord save = vms.view().saves().find(set).orElse(null);
     if (save == null || save.getVm().isEmpty()) {
       return Map.of();
     }
     String vm = save.getVm();
-    return vms.rows().live(vm).isPresent() && vms.view().snapshots().kept(vm).contains(set)
+    return vms.rows().live(vm).isPresent() && vms.view().saves().kept(vm).contains(set)
         ? vms.options(vm).getLabelsMap()
         : vms.view().asset(set).orElseThrow().getLabelsMap();
   }
@@ -125,7 +125,7 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
   }
 
   private Warning forkWarning(String name, VmRecord vm, boolean ownerIsSilent) {
-    String head = vms.view().snapshots().newest(name).orElse("");
+    String head = vms.view().saves().newest(name).orElse("");
     String host = vm.getOwner().getHost();
     if (ownerIsSilent) {
       return WarningReason.OWNER_UNREACHABLE.of(
@@ -153,7 +153,7 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
 
   /** Whether an earlier restore or update has made this unnamed save of the same files. */
   private boolean isCopy(String id, Source original) {
-    SnapshotRecord save = vms.view().snapshots().find(id).orElseThrow();
+    SaveRecord save = vms.view().saves().find(id).orElseThrow();
     return !id.equals(original.id())
         && save.getPublication().isEmpty()
         && save.getNote().getCheckpoint().isEmpty()
@@ -289,7 +289,7 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
    */
   private Plan replacing(
       String name, Source source, String verb, EditVm edit, List<Warning> earlier) {
-    SaveRows snapshots = vms.view().snapshots();
+    SaveRows snapshots = vms.view().saves();
     String former = snapshots.newest(name).orElseThrow();
     NewHead.Builder head = NewHead.newBuilder().setEdit(edit).setImage(source.image());
     List<Warning> warnings = new ArrayList<>(earlier);
@@ -329,7 +329,7 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
   private void keepFallbacks(
       String name, Source chosen, String checkpoint, NewHead.Builder head, List<Warning> warnings) {
     List<String> saves =
-        vms.view().snapshots().kept(name).stream()
+        vms.view().saves().kept(name).stream()
             .skip(1)
             .filter(id -> checkpointOf(id).isEmpty() && !id.equals(chosen.id()))
             .toList();
@@ -347,7 +347,7 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
   }
 
   private String checkpointOf(String save) {
-    return vms.view().snapshots().find(save).orElseThrow().getNote().getCheckpoint();
+    return vms.view().saves().find(save).orElseThrow().getNote().getCheckpoint();
   }
 
   /** Returns the checkpoint name under which a save stays, and adds the warning that says so. */
@@ -419,10 +419,10 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
           .addAllSignatures(view.signatures(id));
     }
     String image =
-        view.snapshots()
+        view.saves()
             .find(id)
             .filter(save -> !save.getVm().isEmpty())
-            .map(SnapshotRecord::getImage)
+            .map(SaveRecord::getImage)
             .orElse(id);
     return new Source(id, manifest.build(), set.getSnapshot().getNote(), image);
   }

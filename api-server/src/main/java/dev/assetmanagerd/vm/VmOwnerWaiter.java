@@ -69,7 +69,7 @@ public record VmOwnerWaiter(RegistryAccess registry, FleetPrefetcher fleet) {
     while (condition.test(vm) && !end.isExpired()) {
       Await.pauseUninterruptibly(POLL);
       UnaryResponses.checkAwaited();
-      vm = registry.readLocal(view -> view.snapshots().vms().get(name));
+      vm = registry.readLocal(view -> view.saves().vms().get(name));
     }
     return !condition.test(vm);
   }
@@ -81,6 +81,6 @@ public record VmOwnerWaiter(RegistryAccess registry, FleetPrefetcher fleet) {
 
   private VmRecord read(String name) {
     return registry.readLinearizableAndWait(
-        registry.deadline(), view -> view.snapshots().vms().get(name));
+        registry.deadline(), view -> view.saves().vms().get(name));
   }
 }

@@ -18,18 +18,18 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.TouchAssets;
 import dev.assetmanagerd.log.v1.UndeleteVm;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
-import dev.assetmanagerd.recovery.RecoveryRecordWriter;
-import dev.assetmanagerd.recovery.VmReconciler;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.set.v1.FileUses;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.store.StoreOwnership;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
+import dev.assetmanagerd.vm.recovery.VmReconciler;
 import dev.assetmanagerd.vm.v1.CreateVmRequest;
 import dev.assetmanagerd.vm.v1.DeleteVmRequest;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
@@ -187,9 +187,9 @@ public record VmService(
   }
 
   private Outcome importVm(CallScope scope, String name, ImportVmRequest request) {
-    if (request.getSnapshotIdsCount() > SnapshotRequestChecks.MAX_SAVES) {
+    if (request.getSnapshotIdsCount() > SaveRequestChecks.MAX_SAVES) {
       throw ApiErrors.invalid(
-          "snapshot_ids", "may have at most " + SnapshotRequestChecks.MAX_SAVES + " entries");
+          "snapshot_ids", "may have at most " + SaveRequestChecks.MAX_SAVES + " entries");
     }
     request.getSnapshotIdsList().forEach(id -> FieldChecks.id("snapshot_ids", id));
     return propose(

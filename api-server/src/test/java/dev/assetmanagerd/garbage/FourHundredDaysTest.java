@@ -223,7 +223,7 @@ class FourHundredDaysTest {
     byte[] disk = content(moment);
     var set = CreateSetRequest.newBuilder();
     set.getVmBuilder().setName(vm);
-    service.registry.query(view -> view.snapshots().newest(vm)).ifPresent(set::addAncestors);
+    service.registry.query(view -> view.saves().newest(vm)).ifPresent(set::addAncestors);
     set.getManifestBuilder()
         .addVariantsBuilder()
         .addFilesBuilder()

@@ -6,7 +6,7 @@ import com.google.protobuf.TextFormat;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryDatabase;
 import dev.assetmanagerd.registry.RegistryWriter;
@@ -96,18 +96,18 @@ final class FuzzedRegistry {
   }
 
   /** The recovery record of the VM "a". */
-  VmNote record() {
+  RecoveryRecord record() {
     return database.read(view -> new ReplacedSaves(view.context()).recordOf("a").orElseThrow());
   }
 
-  static void putRecord(MergeVm.Builder merge, VmNote record) {
+  static void putRecord(MergeVm.Builder merge, RecoveryRecord record) {
     merge
         .setPiece(record.toByteString())
         .setSha256(Hashing.sha256().hashBytes(record.toByteArray()).toString());
   }
 
   private String uid(String vm) {
-    return database.read(view -> view.snapshots().vms().uid(vm));
+    return database.read(view -> view.saves().vms().uid(vm));
   }
 
   private static String reserve(String id, String vm) {

@@ -6,7 +6,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LogEntry;
 import dev.assetmanagerd.log.v1.Outcome;
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryWriter;
 import java.util.ArrayList;
@@ -86,7 +86,7 @@ public final class LogEntryFuzzer {
     Command.Builder command = data.pickValue(registry.validCommands).toBuilder();
     for (int i = data.consumeInt(0, MUTATIONS_MAX); i > 0; i--) {
       if (command.hasMergeVm()) {
-        VmNote.Builder record = registry.record().toBuilder();
+        RecoveryRecord.Builder record = registry.record().toBuilder();
         messages.mutate(record);
         FuzzedRegistry.putRecord(command.getMergeVmBuilder(), record.build());
       } else {

@@ -130,7 +130,7 @@ class ConfinedHostTest {
 
   @RegisterExtension final Servers servers = new Servers();
   private final TestAuthority authority = new TestAuthority("one");
-  private final byte[] memory = SetFixture.bytes(1, 8 * SnapshotFixture.PAGE);
+  private final byte[] memory = SetFixture.bytes(1, 8 * SavesFixture.PAGE);
   private final List<MethodDescriptor<Message, Message>> methods = ApiProbes.methods();
   private Path directory;
   private TestNode node;

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** wget, Ansible and qemu-img at a channel that moves. */
 @Tag("slow")
-class DownloadToolsTest extends SnapshotFixture {
+class DownloadToolsTest extends SavesFixture {
   private String url(String reference) {
     return "http://127.0.0.1:" + node.port + "/assets/" + reference;
   }

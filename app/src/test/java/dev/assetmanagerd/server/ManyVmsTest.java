@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a fleet of paused VMs costs, on a real S3 server. */
 @Tag("slow")
-class ManyVmsTest extends SnapshotFixture {
+class ManyVmsTest extends SavesFixture {
   private static final String DIRECT = "assetmanager_cache_received_bytes_total{source=\"bucket\"}";
   private static final String FROM_NODE =
       "assetmanager_cache_received_bytes_total{source=\"node\"}";

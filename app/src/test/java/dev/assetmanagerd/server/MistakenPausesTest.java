@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A caller's mistake never costs a VM its last good snapshot. */
 @Tag("slow")
-class MistakenPausesTest extends SnapshotFixture {
+class MistakenPausesTest extends SavesFixture {
   private static final String FILES =
       "'files': [{'name': 'memory', 'source': 'saved', 'shared': true}, {'name': 'disk'}], 'assumeConsistent': true";
 

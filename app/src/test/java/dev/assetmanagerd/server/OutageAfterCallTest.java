@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 /** The cluster goes away right after it has answered. */
 @Tag("slow")
-final class OutageAfterCallTest extends SnapshotFixture {
+final class OutageAfterCallTest extends SavesFixture {
   private static final String KEY = "Idempotency-Key";
 
   @Test

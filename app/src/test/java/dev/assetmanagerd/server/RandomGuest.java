@@ -46,7 +46,7 @@ final class RandomGuest {
     switch (random.nextInt(14)) {
       case 0 -> {
         disk = Arrays.copyOf(disk, BYTES / 2 + random.nextInt(BYTES));
-        SnapshotFixture.resize(file, disk.length);
+        SavesFixture.resize(file, disk.length);
       }
       case 1, 2, 3 -> {
         fallocate(random.nextBoolean() ? "--punch-hole" : "--zero-range", file, at, length);
@@ -79,7 +79,7 @@ final class RandomGuest {
 
   /** Changes some pages of the memory, and returns the fields of a save. */
   String pause(Path directory, boolean diff) throws Exception {
-    FakeFirecracker vmm = SnapshotFixture.vmm(directory, memory);
+    FakeFirecracker vmm = SavesFixture.vmm(directory, memory);
     vmm.setPaused(false); // a release has left it paused
     for (int i = 0; i < 8; i++) {
       int at = random.nextInt(BYTES / PAGE) * PAGE;
@@ -88,6 +88,6 @@ final class RandomGuest {
       vmm.write(at, page);
     }
     vmm.state = ("state " + random.nextLong()).getBytes(UTF_8);
-    return ", " + (diff ? SnapshotFixture.DIFF : SnapshotFixture.LIVE);
+    return ", " + (diff ? SavesFixture.DIFF : SavesFixture.LIVE);
   }
 }

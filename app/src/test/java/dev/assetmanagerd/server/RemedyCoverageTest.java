@@ -31,7 +31,7 @@ class RemedyCoverageTest {
               "OVERLOADED", "VmCallSharesTest#otherCallsAreRefusedWhileTheirVmHasAllOfItsThreads"),
           entry("SAVE_DAMAGED", "VmsTest#directoryKeepsTheOriginalsOfADamagedSave"),
           entry("SAVE_PENDING", "VmCallsTest#forkAtANodeHasTheAcceptedSaveOrSaysThatItMayNot"),
-          entry("STORE_FULL", "PendingSnapshotsTest#snapshotWaitsForAFullStore"),
+          entry("STORE_FULL", "PendingSavesTest#snapshotWaitsForAFullStore"),
           entry("STORE_NOT_OWNED", "WrongStoreTest#foreignStoreIsRefusedEvenIfItHasTheSameBlobs"),
           entry("TOO_MANY_CHECKPOINTS", "CheckpointLimitTest#saveSucceedsOnceACheckpointIsRemoved"),
           entry("VM_DIVERGED", "RecoveryDrillsTest#recordsThatArriveAfterTheRecoveryAreMerged"));

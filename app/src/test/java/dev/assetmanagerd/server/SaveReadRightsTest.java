@@ -69,7 +69,7 @@ class SaveReadRightsTest {
   private final String entitled = AccessTokens.generate(new SecureRandom());
 
   /** Random, so that a pack has these bytes as they are. */
-  private final byte[] memory = SetFixture.bytes(1, 8 * SnapshotFixture.PAGE);
+  private final byte[] memory = SetFixture.bytes(1, 8 * SavesFixture.PAGE);
 
   private final String secret = new String(memory, 0, 24, ISO_8859_1);
   private TestNode node;

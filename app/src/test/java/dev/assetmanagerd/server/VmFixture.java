@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Calls for VMs. Their set has a shared kernel and a disk. */
-abstract class VmFixture extends SnapshotFixture {
+abstract class VmFixture extends SavesFixture {
   static final String PAUSED =
       ", 'files': [{'name': 'memory', 'source': 'saved'}, {'name': 'state'}], 'assumeConsistent': true";
   static final String RELEASE = ", 'release': true";

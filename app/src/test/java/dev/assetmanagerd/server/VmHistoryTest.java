@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A snapshot has the files and the parent that its VM has. */
 @Tag("slow")
-class VmHistoryTest extends SnapshotFixture {
+class VmHistoryTest extends SavesFixture {
 
   private TestAgent resumed(String name, byte[] memory, String files) throws Exception {
     TestAgent agent = agent(name);

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 /** What a host does with a VM's settings and its pulled image. VmsFromImagesTest boots them. */
 @Tag("slow")
 @Tag("process-state")
-class VmSettingsTest extends SnapshotFixture {
+class VmSettingsTest extends SavesFixture {
   private static final String SECRET = "hunter2-of-this-vm";
   private static final String SETTINGS = ", 'settings': {'env': {'PASSWORD': '" + SECRET + "'}}";
 

@@ -3,7 +3,7 @@ package dev.assetmanagerd.simulation;
 import com.google.common.collect.Sets;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.log.v1.DeletedRecord;
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -121,7 +121,7 @@ final class SimulatedStore {
         continue; // it is still being written
       }
       try (InputStream in = new GZIPInputStream(Files.newInputStream(file))) {
-        VmNote record = VmNote.parseFrom(in);
+        RecoveryRecord record = RecoveryRecord.parseFrom(in);
         Map<String, String> locations = new HashMap<>();
         record
             .getMembersList()

@@ -224,7 +224,7 @@ public final class RegistryView {
     return context().sets();
   }
 
-  public SaveRows snapshots() {
+  public SaveRows saves() {
     return context().saves();
   }
 
@@ -487,7 +487,7 @@ public final class RegistryView {
 
   /** Whether anything can expire, so that the cluster clock must advance. */
   public boolean hasDeadlines() {
-    return snapshots().hasDeadlines()
+    return saves().hasDeadlines()
         || open().exists(DEADLINE)
         || uploads().any()
         || deleted().firstEnd().isPresent()

@@ -271,12 +271,11 @@ class ErasureRulesTest {
 
     raiseTo(11);
     assertThat(
-            registry.database.<String>read(
-                view -> view.snapshots().find("b").orElseThrow().getUid()))
+            registry.database.<String>read(view -> view.saves().find("b").orElseThrow().getUid()))
         .isEqualTo(uid());
     assertThat(
             registry.database.<Boolean>read(
-                view -> view.snapshots().vms().uids().isErased("erased", erased)))
+                view -> view.saves().vms().uids().isErased("erased", erased)))
         .isTrue();
     Erasure erasure = erase("vm", "");
 
@@ -418,7 +417,7 @@ class ErasureRulesTest {
   }
 
   private void register(String id, String vm, Consumer<RegisterSet.Builder> more) {
-    String head = registry.database.read(view -> view.snapshots().newest(vm).orElse(""));
+    String head = registry.database.read(view -> view.saves().newest(vm).orElse(""));
     accept(VmTestCommands.pause(id, head, more.andThen(set -> set.getSnapshotBuilder().setVm(vm))));
   }
 
@@ -474,7 +473,7 @@ class ErasureRulesTest {
   }
 
   private VmRecord vm() {
-    return registry.database.read(view -> view.snapshots().vms().get("vm"));
+    return registry.database.read(view -> view.saves().vms().get("vm"));
   }
 
   private String uid() {
@@ -482,7 +481,7 @@ class ErasureRulesTest {
   }
 
   private List<String> kept() {
-    return registry.database.read(view -> view.snapshots().kept("vm"));
+    return registry.database.read(view -> view.saves().kept("vm"));
   }
 
   private Set<Holder> holders(String set) {

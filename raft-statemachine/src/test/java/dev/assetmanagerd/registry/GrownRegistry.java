@@ -15,10 +15,10 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Origin;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.SetStoreOwner;
 import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.LogPosition;
@@ -247,13 +247,13 @@ final class GrownRegistry implements AutoCloseable {
         .setSaveNumber(number)
         .addMembers(ModelSets.member(view().asset("template.file1").orElseThrow()))
         .addMembers(ModelSets.member(view().asset("image").orElseThrow()))
-        .addAllAncestors(view().snapshots().names(view().snapshots().newest(vm).orElseThrow()));
+        .addAllAncestors(view().saves().names(view().saves().newest(vm).orElseThrow()));
     return command.build();
   }
 
   /** The command with which the leader deletes the expired saves of a VM. */
   Command collection(String vm) {
-    SaveRows saves = view().snapshots();
+    SaveRows saves = view().saves();
     String[] expired = saves.of(vm).stream().filter(saves::hasExpired).toArray(String[]::new);
     Command.Builder command = VmTestCommands.collect(expired).toBuilder();
     command.getMarkDeletingBuilder().setUndeleteMillis(DAY_MILLIS);
@@ -264,7 +264,7 @@ final class GrownRegistry implements AutoCloseable {
     assertThat(accept(collection(vm)).getDeletionMarked().getMarkedList()).isNotEmpty();
   }
 
-  VmNote recordOf(String vm) {
+  RecoveryRecord recordOf(String vm) {
     return new AssetRecoveryMetadata(view().context()).recoveryRecordOf(vm).orElseThrow();
   }
 
@@ -300,7 +300,7 @@ final class GrownRegistry implements AutoCloseable {
   }
 
   String uid(String vm) {
-    return view().snapshots().vms().uid(vm);
+    return view().saves().vms().uid(vm);
   }
 
   RegistryView view() {

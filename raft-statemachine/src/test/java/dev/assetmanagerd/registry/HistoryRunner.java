@@ -291,7 +291,7 @@ final class HistoryRunner implements AutoCloseable {
     return ModelManagedVm.text(
         vms.recoveryRecords().state(name).map(RecoveryRecordRows.State::sequence).orElse(0L),
         vms.get(name),
-        vms.snapshots().kept(name));
+        vms.saves().kept(name));
   }
 
   private static List<String> references(Sql sql) {

@@ -6,7 +6,7 @@ import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RecoverErasure;
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.registry.command.ReplacedSaves;
 import dev.assetmanagerd.vm.v1.Erasure;
 import java.nio.file.Path;
@@ -63,7 +63,7 @@ class LargeRowsTest {
               }));
     }
 
-    VmNote record =
+    RecoveryRecord record =
         registry
             .database
             .read(view -> new ReplacedSaves(view.context()).recordOf("vm"))

@@ -11,8 +11,8 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecoverErasure;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.RemoveVm;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -472,10 +472,11 @@ class LegacyErasureRulesTest {
 
   @Test
   void recordOfAnotherVmWithTheSameNameAndRevisionIsNotErased() {
-    VmNote same =
+    RecoveryRecord same =
         original.database.read(
             view -> new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
-    VmNote other = same.toBuilder().setRecord(same.getRecord().toBuilder().setCreatedAt(1)).build();
+    RecoveryRecord other =
+        same.toBuilder().setRecord(same.getRecord().toBuilder().setCreatedAt(1)).build();
 
     repeatErasure();
 
@@ -490,7 +491,7 @@ class LegacyErasureRulesTest {
     for (Command step : List.of(pause("b", "a", set -> {}), VmTestCommands.collect("a"))) {
       accept(original, step);
 
-      VmNote note =
+      RecoveryRecord note =
           original.database.read(view ->
               new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
       assertThat(note.getFormerLocationsList())
@@ -589,7 +590,7 @@ class LegacyErasureRulesTest {
   }
 
   private List<String> kept() {
-    return restored.database.read(view -> view.snapshots().kept("vm"));
+    return restored.database.read(view -> view.saves().kept("vm"));
   }
 
   private boolean isOrphan(Asset file) {

@@ -9,8 +9,8 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.command.AssetRecoveryMetadata;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.VmVersionVector;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A registry with the save "a" is given a later state of its VM, in two pieces. */
 class MergeRulesTest {
   @AutoClose private TestRegistry registry;
-  private VmNote later;
+  private RecoveryRecord later;
   private Command first;
   private Command last;
 
@@ -49,7 +49,7 @@ class MergeRulesTest {
 
   @Test
   void onlyTheLastPieceChangesTheVm() {
-    VmNote before = stateIn(registry);
+    RecoveryRecord before = stateIn(registry);
     accept(registry, first);
     assertThat(stateIn(registry)).isEqualTo(before);
 
@@ -75,13 +75,14 @@ class MergeRulesTest {
   @Test
   void saveThatWasBeingDeletedReturnsWithItsId() {
     accept(registry, Commands.raiseFormatLevel(FormatFeature.RECOVERED_IDS.level()));
-    VmNote earlier = stateIn(registry);
+    RecoveryRecord earlier = stateIn(registry);
     accept(registry, pause("b", "a", set -> {}));
     MarkDeleting.Builder deletion =
         MarkDeleting.newBuilder().addAssetIds("a").setReason(MarkDeleting.Reason.REASON_REQUESTED);
     assertThat(registry.apply(Command.newBuilder().setMarkDeleting(deletion).build()))
         .allMatch(outcome -> outcome.getDeletionMarked().getMarkedCount() > 0);
-    VmNote.Builder merged = stateIn(registry).toBuilder().addAllSaves(earlier.getSavesList());
+    RecoveryRecord.Builder merged =
+        stateIn(registry).toBuilder().addAllSaves(earlier.getSavesList());
     byte[] record = merged.addAllMembers(earlier.getMembersList()).build().toByteArray();
     MergeVm.Builder merge =
         MergeVm.newBuilder()
@@ -97,7 +98,7 @@ class MergeRulesTest {
         .containsExactlyInAnyOrder("a", "b");
   }
 
-  private static VmNote stateIn(TestRegistry registry) {
+  private static RecoveryRecord stateIn(TestRegistry registry) {
     return registry.database.read(
         view -> new AssetRecoveryMetadata(view.context()).recoveryRecordOf("vm").orElseThrow());
   }

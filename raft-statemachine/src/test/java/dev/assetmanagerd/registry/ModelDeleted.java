@@ -6,8 +6,8 @@ import dev.assetmanagerd.api.v1.AssetOrBuilder;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.SetMember;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -28,7 +28,7 @@ final class ModelDeleted {
       long revision,
       List<ByteString> signatures,
       List<SetMember> members,
-      @Nullable SnapshotRecord snapshot,
+      @Nullable SaveRecord snapshot,
       ModelNames.@Nullable Place place,
       long until) {}
 

@@ -6,9 +6,9 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.MergeVm;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveVm;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.model.VmLocationText;
@@ -276,9 +276,9 @@ final class ModelManagedVm {
     if (!Hashing.sha256().hashBytes(bytes).toString().equals(c.getSha256())) {
       return Model.no(Rule.RULE_CHANGED, "sha256");
     }
-    VmNote record;
+    RecoveryRecord record;
     try {
-      record = VmNote.parseFrom(bytes);
+      record = RecoveryRecord.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
       return Model.no(Rule.RULE_INVALID, "piece");
     }
@@ -299,7 +299,7 @@ final class ModelManagedVm {
     return DONE;
   }
 
-  private void become(VmNote record) {
+  private void become(RecoveryRecord record) {
     VmRecord old = state.build();
     state.clear().mergeFrom(record.getRecord());
     if (old.hasOwner() && old.getClaim() == state.getClaim()) {

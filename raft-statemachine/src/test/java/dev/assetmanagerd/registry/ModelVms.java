@@ -2,7 +2,7 @@ package dev.assetmanagerd.registry;
 
 import com.google.common.collect.Sets;
 import dev.assetmanagerd.log.v1.RegisterSet;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.model.VmLocationText;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -21,7 +21,7 @@ final class ModelVms {
   static final long DELETED = -1;
 
   /** By the ids of their sets. */
-  final Map<String, SnapshotRecord> records = new HashMap<>();
+  final Map<String, SaveRecord> records = new HashMap<>();
 
   /** Blobs that no backup lists. */
   final Set<String> unlisted = new HashSet<>();
@@ -114,7 +114,7 @@ final class ModelVms {
         && !model.channels.keeps(id, true);
   }
 
-  void restore(String id, SnapshotRecord record) {
+  void restore(String id, SaveRecord record) {
     records.put(id, record);
     expiry.put(id, Long.MAX_VALUE);
     if (record.getVm().isEmpty() || record.getNumber() < Math.min(firstNumber, deletedRevision)) {

@@ -169,7 +169,7 @@ class OwnerRulesTest {
   }
 
   private ClaimHistory history(HostState.Builder claim) {
-    return registry.database.read(view -> view.snapshots().vms().history(claim.build()));
+    return registry.database.read(view -> view.saves().vms().history(claim.build()));
   }
 
   private Command.Builder reclaim(long claim, long since) {
@@ -201,6 +201,6 @@ class OwnerRulesTest {
   }
 
   private VmRecord vm() {
-    return registry.database.read(view -> view.snapshots().vms().get("vm"));
+    return registry.database.read(view -> view.saves().vms().get("vm"));
   }
 }

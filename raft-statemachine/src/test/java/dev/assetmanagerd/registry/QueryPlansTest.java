@@ -145,7 +145,7 @@ class QueryPlansTest {
     assertThat(vms.names(filter.build(), Visibility.ALL, 9)).hasSize(1);
     assertThat(vms.names(filter.putLabels("team", "a").build(), Visibility.ALL, 9)).hasSize(1);
     assertThat(vms.names(filter.clear().setPending(true).build(), Visibility.ALL, 9)).isEmpty();
-    assertThat(vms.snapshots().deletable(9)).isEmpty();
+    assertThat(vms.saves().deletable(9)).isEmpty();
 
     assertThat(
             sql.prepared().stream()

@@ -10,10 +10,10 @@ import dev.assetmanagerd.log.v1.EraseVm;
 import dev.assetmanagerd.log.v1.ForceRelease;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.RecoverErasure;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.RemoveVm;
 import dev.assetmanagerd.log.v1.SyncVm;
 import dev.assetmanagerd.log.v1.UndeleteVm;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.OwnershipTokens;
 import dev.assetmanagerd.vm.v1.Erasure;
@@ -173,9 +173,9 @@ final class RandomVms {
     return Command.newBuilder().setMergeVm(merge);
   }
 
-  private VmNote record() {
-    VmNote.Builder record =
-        VmNote.newBuilder()
+  private RecoveryRecord record() {
+    RecoveryRecord.Builder record =
+        RecoveryRecord.newBuilder()
             .setName(NAME)
             .setSequence(vm.sequence + (oneIn(30) ? -1 : 1 + random.nextInt(2000)))
             .addFormerLocations("blobs/former-" + names++);
@@ -206,7 +206,7 @@ final class RandomVms {
     return (oneIn(30) ? record.clearMembers() : record).build();
   }
 
-  private void addSave(VmNote.Builder record, String id, long number) {
+  private void addSave(RecoveryRecord.Builder record, String id, long number) {
     Asset file = asset(id + ".file", AssetType.ASSET_TYPE_SNAPSHOT_FILE);
     record.addMembersBuilder().setAsset(file);
     record

@@ -269,7 +269,8 @@ final class SampleReads {
       case "SetMember" -> List.of(ModelSets.member(view.asset("template.file1").orElseThrow()));
       case "HostState" ->
           List.of(GrownRegistry.sync("running-last", "STEP_READ").getSyncVm().getState());
-      case "VmNote" -> List.of(registry.recordOf("running-last"), registry.recordOf("reused"));
+      case "RecoveryRecord" ->
+          List.of(registry.recordOf("running-last"), registry.recordOf("reused"));
       case "Erasure" -> List.of(view.erasures().lastOf("erased-last").orElseThrow());
       case "Channel" -> List.of(view.channels().find("channel/last").orElseThrow());
       case "Quota" -> view.quotas();

@@ -265,7 +265,7 @@ class SetRulesTest {
     Command.Builder command = snapshot.toBuilder();
     command
         .getRegisterSetBuilder()
-        .setSeenRevision(registry.database.read(view -> view.snapshots().vms().revision("vm")));
+        .setSeenRevision(registry.database.read(view -> view.saves().vms().revision("vm")));
     return command.build();
   }
 
@@ -287,7 +287,7 @@ class SetRulesTest {
   }
 
   private Optional<String> newest() {
-    return registry.database.read(view -> view.snapshots().newest("vm"));
+    return registry.database.read(view -> view.saves().newest("vm"));
   }
 
   private static Command ofVm(String id, String parent) {

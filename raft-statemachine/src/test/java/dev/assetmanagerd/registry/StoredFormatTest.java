@@ -15,7 +15,7 @@ import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.FollowedOrders;
 import dev.assetmanagerd.agent.v1.PausedGuest;
 import dev.assetmanagerd.agent.v1.PendingLease;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.agent.v1.SnapshotRecords;
 import dev.assetmanagerd.channel.v1.Channel;
 import dev.assetmanagerd.log.v1.AuditedEntries;
@@ -179,8 +179,8 @@ class StoredFormatTest {
             SnapshotRecords.getDescriptor(),
             FollowedOrders.getDescriptor(),
             PendingLease.getDescriptor(),
-            Publication.getDescriptor(),
-            Publication.EarlierDiff.getDescriptor(),
+            SaveEntry.getDescriptor(),
+            SaveEntry.EarlierDiff.getDescriptor(),
             Claim.getDescriptor(),
             PausedGuest.getDescriptor(),
             AnsweredCall.getDescriptor())

@@ -299,10 +299,10 @@ class VmRulesTest {
   }
 
   private VmRecord vm() {
-    return registry.database.read(view -> view.snapshots().vms().get("vm"));
+    return registry.database.read(view -> view.saves().vms().get("vm"));
   }
 
   private List<String> kept() {
-    return registry.database.read(view -> view.snapshots().kept("vm"));
+    return registry.database.read(view -> view.saves().kept("vm"));
   }
 }

@@ -26,7 +26,7 @@ final class WatchedVms {
         .containsExactlyElementsOf(
             vms.names(ListVmsRequest.getDefaultInstance(), Visibility.ALL, 1000).stream()
                 .filter(name ->
-                    vms.get(name).getCreatedAt() != 0 || vms.snapshots().newest(name).isPresent())
+                    vms.get(name).getCreatedAt() != 0 || vms.saves().newest(name).isPresent())
                 .toList());
     copy.forEach((name, watched) -> {
       VmRecord vm = vms.get(name);
@@ -34,7 +34,7 @@ final class WatchedVms {
       assertThat(watched.getOwner()).isEqualTo(vm.getOwner());
       assertThat(watched.getHost()).isEqualTo(vm.getHost());
       assertThat(watched.getOptions()).isEqualTo(vm.getOptions());
-      assertThat(watched.getHeadId()).isEqualTo(vms.snapshots().newest(name).orElse(""));
+      assertThat(watched.getHeadId()).isEqualTo(vms.saves().newest(name).orElse(""));
     });
   }
 

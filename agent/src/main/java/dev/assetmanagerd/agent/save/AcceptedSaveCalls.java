@@ -5,7 +5,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.UnaryResponses;
@@ -32,7 +32,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
 
   public ListPendingSnapshotsResponse list() {
     ListPendingSnapshotsResponse.Builder response = ListPendingSnapshotsResponse.newBuilder();
-    for (Publication entry : journal.pending()) {
+    for (SaveEntry entry : journal.pending()) {
       response
           .addSnapshotsBuilder()
           .setId(entry.getSet().getId())
@@ -52,7 +52,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
       return DiscardSnapshotResponse.getDefaultInstance();
     }
     String id = FieldChecks.id("id", request.getId());
-    Publication entry =
+    SaveEntry entry =
         journal
             .latest(id)
             .orElseThrow(() ->
@@ -70,7 +70,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
   }
 
   /** Waits until a pending save is uploaded, or the call's time is up. Does not block. */
-  public CompletableFuture<Asset> awaitDurable(CallScope scope, Publication save) {
+  public CompletableFuture<Asset> awaitDurable(CallScope scope, SaveEntry save) {
     scope.doing("the save " + save.getSet().getId() + " is being uploaded");
     return UnaryResponses.inTime(uploads.outcome(save), cluster.timer(), "asset_id");
   }
@@ -82,7 +82,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
   @CanIgnoreReturnValue
   public boolean release(Predicate<SnapshotLease> wanted) {
     boolean any = false;
-    for (Publication entry : journal.pending()) {
+    for (SaveEntry entry : journal.pending()) {
       if (entry.getSet().hasLease() && wanted.test(entry.getSet().getLease())) {
         try {
           any |= journal.markLeaseReleased(entry);
@@ -105,7 +105,7 @@ public record AcceptedSaveCalls(ClusterClient cluster, SaveJournal journal, Uplo
               + Ascii.truncate(String.join(", ", uploads.refused()), 256, "…"));
     }
     journal.pending().stream()
-        .filter(Publication::getDamaged)
+        .filter(SaveEntry::getDamaged)
         .limit(1)
         .forEach(entry -> warnings.add("a pending snapshot is damaged: " + entry.getSet().getId()));
     warnings.addAll(journal.unknown().warnings());

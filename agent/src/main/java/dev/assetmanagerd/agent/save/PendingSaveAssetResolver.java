@@ -14,7 +14,7 @@ import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.call.CallScope;
@@ -61,7 +61,7 @@ public record PendingSaveAssetResolver(
     boolean seesPending)
     implements AssetResolver {
   /** VMs get copies of these files. A VMM that runs as root could write through a link. */
-  private record Pending(SaveJournal journal, Publication entry, PendingSaveFiles files)
+  private record Pending(SaveJournal journal, SaveEntry entry, PendingSaveFiles files)
       implements Unstored {
     @Override
     public String token() {
@@ -211,9 +211,9 @@ public record PendingSaveAssetResolver(
   public Newest newest(CallScope scope, String reference) {
     String vm = FieldChecks.vmOf(reference).orElseThrow();
     secrets.requireVisibleVm(Caller.current(), vm);
-    List<Publication> own = journal.pendingOf(vm);
+    List<SaveEntry> own = journal.pendingOf(vm);
     return (own.isEmpty()
-            ? Optional.<Publication>empty()
+            ? Optional.<SaveEntry>empty()
             : new SaveAncestry(journal).newest(own, stored(scope, reference)))
         .map(entry -> new Newest(entry.getSet().getId(), this))
         .orElseGet(() ->

@@ -13,7 +13,7 @@ import dev.assetmanagerd.agent.save.vmm.Vmm;
 import dev.assetmanagerd.agent.save.vmm.VmmConnection;
 import dev.assetmanagerd.agent.v1.KnownSet;
 import dev.assetmanagerd.agent.v1.PausedGuest;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
@@ -143,7 +143,7 @@ final class RunningVmSave {
       throws IOException {
     guests.add(note);
     finished = true;
-    Publication entry;
+    SaveEntry entry;
     try {
       entry = save(vmm, guest, socket);
     } catch (IOException | RuntimeException | Error e) {
@@ -192,7 +192,7 @@ final class RunningVmSave {
     }
   }
 
-  private Publication save(Vmm vmm, Vmm.Guest guest, VmSocket socket) throws IOException {
+  private SaveEntry save(Vmm vmm, Vmm.Guest guest, VmSocket socket) throws IOException {
     Set<Vmm.Drive> drives = vmm.drives();
     VmmFiles reported = new VmmFiles(directory, context.call());
     List<SnapshotFile> files = reported.of(drives, guest);
@@ -212,7 +212,7 @@ final class RunningVmSave {
     }
     failPoints.hit(FailPoint.SAVE_AFTER_PAUSE);
     bases.forget(context.vm());
-    Publication entry;
+    SaveEntry entry;
     try {
       entry = snapshot(vmm, guest, drives, input, withSnapshot(files, guest, diff));
     } catch (DiffUnusableException e) {
@@ -287,7 +287,7 @@ final class RunningVmSave {
         && state.hasExactHoles();
   }
 
-  private Publication snapshot(
+  private SaveEntry snapshot(
       Vmm vmm, Vmm.Guest guest, Set<Vmm.Drive> drives, SaveInput before, List<SnapshotFile> files)
       throws IOException {
     boolean diff = files.stream().anyMatch(SnapshotFile::getDiff);

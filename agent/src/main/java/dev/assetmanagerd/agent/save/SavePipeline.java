@@ -16,7 +16,7 @@ import dev.assetmanagerd.agent.save.validate.SaveValidator;
 import dev.assetmanagerd.agent.save.validate.SaveWithAncestors;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.Variant;
@@ -51,10 +51,10 @@ final class SavePipeline {
   /** The cluster's quotas, limits and roles. The checks throw if it rejects the save. */
   interface Admission {
     /** Takes an upper limit of the data in each new file. */
-    Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes);
+    Verdict checkEstimate(SaveEntry entry, Map<String, Long> dataBytes);
 
     /** Writes the packs to learn their exact sizes, and returns them. */
-    Variant checkPacks(Publication entry, PendingSaveFiles files) throws IOException;
+    Variant checkPacks(SaveEntry entry, PendingSaveFiles files) throws IOException;
   }
 
   /**
@@ -68,10 +68,10 @@ final class SavePipeline {
    * @param copied runs once the files that the guest can change are no longer needed. If it throws,
    *     there is no save
    */
-  Publication run(
+  SaveEntry run(
       VmFiles directory, SavePlan plan, SourceFacts facts, SaveReceipt receipt, Runnable copied)
       throws IOException {
-    Publication planned = JournalEntryBuilder.planned(receipt, plan);
+    SaveEntry planned = JournalEntryBuilder.planned(receipt, plan);
     PendingSaveFiles files = journal.begin(receipt.token(), planned.getSet().getId());
     try {
       Verdict verdict;
@@ -147,9 +147,9 @@ final class SavePipeline {
         input, parent, record.hasPrepared() ? journal.current(record.getPrepared()) : parent);
   }
 
-  private Publication entry(Publication planned, CapturedSave save, Verdict verdict)
+  private SaveEntry entry(SaveEntry planned, CapturedSave save, Verdict verdict)
       throws IOException {
-    Publication entry =
+    SaveEntry entry =
         JournalEntryBuilder.captured(planned, save, verdict.answer(), new SaveAncestry(journal));
     // Packs can be written only once their base is durable.
     return (verdict.nearLimit() && journal.pending(entry.getParent().getId()).isEmpty())

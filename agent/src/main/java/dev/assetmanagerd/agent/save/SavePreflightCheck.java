@@ -7,8 +7,8 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadAttempt;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.Packs;
@@ -25,7 +25,7 @@ import java.util.function.ToLongFunction;
 record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, SaveJournal journal)
     implements SavePipeline.Admission {
   @Override
-  public SavePipeline.Verdict checkEstimate(Publication entry, Map<String, Long> dataBytes) {
+  public SavePipeline.Verdict checkEstimate(SaveEntry entry, Map<String, Long> dataBytes) {
     try {
       return new SavePipeline.Verdict(
           check(entry, announced(entry, name -> Packs.maxBytes(dataBytes.getOrDefault(name, 0L)))),
@@ -36,7 +36,7 @@ record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, Sa
   }
 
   @Override
-  public Variant checkPacks(Publication entry, PendingSaveFiles files) throws IOException {
+  public Variant checkPacks(SaveEntry entry, PendingSaveFiles files) throws IOException {
     UploadAttempt upload = new UploadAttempt(cluster, assets, journal, entry, files);
     upload.askCluster();
     Variant packs = upload.newPlan();
@@ -45,7 +45,7 @@ record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, Sa
   }
 
   /** The files as they will be uploaded, with estimates for the sizes of their packs. */
-  private static Variant announced(PublicationOrBuilder entry, ToLongFunction<String> packBytes) {
+  private static Variant announced(SaveEntryOrBuilder entry, ToLongFunction<String> packBytes) {
     Variant.Builder variant = entry.getContent().getVariant().toBuilder();
     for (SetFile.Builder file : variant.getFilesBuilderList()) {
       if (file.getAssetId().isEmpty()) {
@@ -61,7 +61,7 @@ record SavePreflightCheck(ClusterClient cluster, ClusterAssetResolver assets, Sa
    * Throws if the cluster rejects the save. A paused VM waits only briefly; without an answer, the
    * result is empty.
    */
-  private CheckSnapshotResponse check(PublicationOrBuilder entry, Variant variant) {
+  private CheckSnapshotResponse check(SaveEntryOrBuilder entry, Variant variant) {
     CreateSetRequest request = UploadAttempt.request(journal, entry, variant);
     Manifests.check(request.getManifest());
     if (cluster.isConnected()) {

@@ -16,7 +16,7 @@ import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
 import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -153,7 +153,7 @@ record StoppedVmSave(
         context.claim().getLastSave().isEmpty() && context.claim().getSaveNumber() == 0;
     if (vmmFiles.isEmpty()
         || !(neverSaved || head.getId().equals(context.claim().getLastSave()))
-        || journal.find(head.getPublication()).filter(Publication::getDamaged).isPresent()
+        || journal.find(head.getPublication()).filter(SaveEntry::getDamaged).isPresent()
         || request.getOmitList().stream()
             .anyMatch(name -> JournalMessages.file(head, name).isPresent())) {
       return Optional.empty();

@@ -26,11 +26,11 @@
  *
  * <h2>The pipeline</h2>
  *
- * <p>{@code SaveVmHandler} answers {@code SaveRunningVm} and {@code SaveVm}, {@code
- * SaveCallHandler} recognises replays, and {@code SavePipeline} makes the save. Each step is a Java
- * package below {@code agent/save}. A save builds on its parent. Its journal entry is the message
- * {@code Publication}. Entries without a claim come from {@code PublishSnapshot} of 0.4.0 or
- * earlier; they are still uploaded, with their leases.
+ * <p>{@code SaveVmHandler} answers {@code SaveRunningVm} and {@code SaveVm}, {@code SaveRunner}
+ * recognises replays, and {@code SavePipeline} makes the save. Each step is a Java package below
+ * {@code agent/save}. A save builds on its parent. Its journal entry is the message {@code
+ * SaveEntry}. Entries without a claim come from {@code PublishSnapshot} of 0.4.0 or earlier; they
+ * are still uploaded, with their leases.
  *
  * <ul>
  *   <li>{@code inventory} opens each file once, and gives it a role. It returns {@code SaveInput}.
@@ -38,7 +38,7 @@
  *       or a rejection.
  *   <li>{@code capture} links what comes from the parent, copies the changes, and reserves space
  *       for the upload. It returns {@code CapturedSave}.
- *   <li>{@code journal} flushes the copy, and writes its entry. It returns {@code Publication}.
+ *   <li>{@code journal} flushes the copy, and writes its entry. It returns {@code SaveEntry}.
  *   <li>{@code pack} writes packs from that copy, and chooses merges that fit the quotas. It
  *       returns {@code Variant}.
  *   <li>{@code upload} stores the packs, and registers the set. It returns a durable save.

@@ -7,7 +7,7 @@ import dev.assetmanagerd.agent.save.inventory.DiffRangeCodec;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -84,7 +84,7 @@ final class ClaimStore {
       return Optional.empty();
     }
     Claim.Builder claim = stored.toBuilder();
-    Predicate<Publication> own = entry -> entry.getSet().getClaim() == stored.getId();
+    Predicate<SaveEntry> own = entry -> entry.getSet().getClaim() == stored.getId();
     journal
         .latest(own)
         .filter(entry -> entry.getSet().getSaveNumber() > stored.getSaveNumber())
@@ -97,13 +97,13 @@ final class ClaimStore {
             claim.setState(Claim.State.STATE_RELEASING);
           }
         });
-    if (journal.find(claim.getLastSave()).filter(Publication::getDiscarded).isPresent()) {
+    if (journal.find(claim.getLastSave()).filter(SaveEntry::getDiscarded).isPresent()) {
       // The discarded save may have reached the cluster, so the head is unknown.
       claim.setLastSave(
           journal
               .latest(own.and(entry -> !entry.getDiscarded()))
               .filter(SaveJournal::isPending)
-              .map(Publication::getToken)
+              .map(SaveEntry::getToken)
               .orElse(""));
     }
     return Optional.of(claim.build());

@@ -3,7 +3,7 @@ package dev.assetmanagerd.agent.vm;
 import dev.assetmanagerd.agent.catalog.ClusterAssetResolver;
 import dev.assetmanagerd.agent.cluster.ClusterClient;
 import dev.assetmanagerd.agent.save.PendingSaveAssetResolver;
-import dev.assetmanagerd.agent.save.SaveCallHandler;
+import dev.assetmanagerd.agent.save.SaveRunner;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
@@ -96,7 +96,7 @@ public final class HostVmCalls {
       ClusterAssetResolver durable,
       PendingSaveAssetResolver pendingOrDurable,
       AssetPreparer preparation,
-      SaveCallHandler saveCalls,
+      SaveRunner saveCalls,
       SaveJournal journal,
       UploadQueue uploads,
       VmDirectoryRecords records,

@@ -11,7 +11,7 @@ import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Warning;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -64,7 +64,7 @@ public record SaveAndReleaseWaiter(
   }
 
   private VmResponse.Builder awaitSave(String name, String id) throws IOException {
-    Optional<Publication> save = lastSave(name, entry -> entry.getSet().getId().equals(id));
+    Optional<SaveEntry> save = lastSave(name, entry -> entry.getSet().getId().equals(id));
     save.filter(one -> durableSince(one).isEmpty()).ifPresent(this::awaitIfPending);
     VmResponse.Builder response = afterRelease(name);
     if (!save.map(one -> confirms(response.getVm(), one))
@@ -82,7 +82,7 @@ public record SaveAndReleaseWaiter(
     Optional<Claim> claim =
         claim(name).filter(meant).or(() -> claims.lastEnded(name).filter(meant.and(ofThisVm)));
     String token = given.isEmpty() ? claim.map(one -> ofClaim(one.getId())).orElse("") : given;
-    Optional<Publication> last =
+    Optional<SaveEntry> last =
         lastSave(name, save -> token.isEmpty() || isOfRun(save, token))
             .filter(save -> !token.isEmpty() || !ownership.isOfEarlierVm(save));
     claim.flatMap(ownership::pendingSave).ifPresent(this::awaitIfPending); // of any of its runs
@@ -96,7 +96,7 @@ public record SaveAndReleaseWaiter(
     // Only the claim, or its orderly end, proves that the journal has lost no later save.
     CreateSetRequest seen =
         lastSave(name, save -> permits(token, save.getSet().getClaim(), 0))
-            .orElse(Publication.getDefaultInstance())
+            .orElse(SaveEntry.getDefaultInstance())
             .getSet();
     if (claim.isPresent()
         ? claim.get().getSaveNumber() > seen.getSaveNumber()
@@ -112,11 +112,11 @@ public record SaveAndReleaseWaiter(
   }
 
   /** Whether the cluster has registered a save, or a later one of the same run. */
-  private boolean confirms(Vm vm, Publication accepted) {
+  private boolean confirms(Vm vm, SaveEntry accepted) {
     if (accepted.hasSave() && keepsIntact(vm, accepted.getToken())) {
       return true; // even if it was discarded too late
     }
-    Publication save = durableSince(accepted).orElseThrow(() -> UploadQueue.discarded(accepted));
+    SaveEntry save = durableSince(accepted).orElseThrow(() -> UploadQueue.discarded(accepted));
     if (keepsIntact(vm, save.getSet().getId())) {
       return true;
     }
@@ -125,7 +125,7 @@ public record SaveAndReleaseWaiter(
   }
 
   /** The last durable one among a save and the later ones of its run. */
-  private Optional<Publication> durableSince(Publication save) {
+  private Optional<SaveEntry> durableSince(SaveEntry save) {
     String run = ofRun(save.getSet().getClaim(), save.getRun());
     return lastSave(
             save.getSet().getVm().getName(),
@@ -133,7 +133,7 @@ public record SaveAndReleaseWaiter(
         .filter(one -> one.getNumber() >= save.getNumber());
   }
 
-  private static boolean isOfRun(Publication save, String token) {
+  private static boolean isOfRun(SaveEntry save, String token) {
     long claim = save.getSet().getClaim();
     return save.hasSave() && List.of(ofClaim(claim), ofRun(claim, save.getRun())).contains(token);
   }
@@ -159,7 +159,7 @@ public record SaveAndReleaseWaiter(
                 "name: " + why + "; keep the VM's directory", Map.of("save_id", id)));
   }
 
-  static Warning leftBehind(Publication save) {
+  static Warning leftBehind(SaveEntry save) {
     return WarningReason.SAVE_LEFT_BEHIND.of(
         "the save \"%1$s\" of a deleted VM stays on this host until you run \"vm discard %1$s\""
             .formatted(save.getSet().getId()),
@@ -170,7 +170,7 @@ public record SaveAndReleaseWaiter(
     return ownership.with(name, found -> found);
   }
 
-  private Optional<Publication> lastSave(String name, Predicate<Publication> wanted) {
+  private Optional<SaveEntry> lastSave(String name, Predicate<SaveEntry> wanted) {
     return journal.latest(
         entry -> entry.getSet().getVm().getName().equals(name) && wanted.test(entry));
   }
@@ -215,7 +215,7 @@ public record SaveAndReleaseWaiter(
     String why =
         "this agent knows only its own saves, and the VM's owner is "
             + VmLocationText.owner(vm.getOwner());
-    if (lastSave(vm.getName(), Publication::hasSave).isEmpty()) {
+    if (lastSave(vm.getName(), SaveEntry::hasSave).isEmpty()) {
       throw ErrorReason.NOT_OWNER.error("name: " + why, VmErrors.values(vm.getOwner()));
     }
     return Warnings.add(
@@ -227,7 +227,7 @@ public record SaveAndReleaseWaiter(
    * after a claim.
    */
   void awaitPublished(String name) {
-    for (Publication entry : journal.pendingOf(name)) {
+    for (SaveEntry entry : journal.pendingOf(name)) {
       if (!entry.hasSave()
           && !entry.getConflict()
           && new SaveAncestry(journal).lost(entry).isEmpty()) {
@@ -241,7 +241,7 @@ public record SaveAndReleaseWaiter(
     claim(name).flatMap(ownership::pendingSave).ifPresent(this::awaitIfPending);
   }
 
-  private void awaitIfPending(Publication entry) {
+  private void awaitIfPending(SaveEntry entry) {
     if (SaveJournal.isPending(entry)) {
       CallScope.current().doing("the save " + entry.getSet().getId() + " is being uploaded");
       var _ = ClusterClient.await(uploads.outcome(entry));

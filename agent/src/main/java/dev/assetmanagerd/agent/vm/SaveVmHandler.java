@@ -1,8 +1,8 @@
 package dev.assetmanagerd.agent.vm;
 
 import dev.assetmanagerd.agent.cluster.ClusterClient;
-import dev.assetmanagerd.agent.save.SaveCallHandler;
 import dev.assetmanagerd.agent.save.SaveOutcome;
+import dev.assetmanagerd.agent.save.SaveRunner;
 import dev.assetmanagerd.agent.save.inventory.SaveCall;
 import dev.assetmanagerd.agent.save.inventory.VmDirectories;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
@@ -11,7 +11,7 @@ import dev.assetmanagerd.agent.save.upload.UploadQueue;
 import dev.assetmanagerd.agent.v1.AnsweredCall;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.UnaryResponses;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -36,7 +36,7 @@ import java.util.Optional;
  * repeated call. Thread-safe; blocks.
  */
 public record SaveVmHandler(
-    SaveCallHandler saves,
+    SaveRunner saves,
     SaveJournal journal,
     UploadQueue uploads,
     ClusterClient cluster,
@@ -85,7 +85,7 @@ public record SaveVmHandler(
     try {
       claim = requireOwner(call.request(), found);
     } catch (StatusRuntimeException e) {
-      Publication earlier =
+      SaveEntry earlier =
           finalSave(call, found)
               .orElseThrow(() -> found.isEmpty() ? notOwner(call.request().getName()) : e);
       return Warnings.add(
@@ -110,7 +110,7 @@ public record SaveVmHandler(
     }
   }
 
-  private SaveVmResponse.Builder responseOf(Publication entry) {
+  private SaveVmResponse.Builder responseOf(SaveEntry entry) {
     String name = entry.getSet().getVm().getName();
     var _ = uploads.outcome(entry).thenRun(() -> schedule.sendSoon(name));
     return Warnings.add(
@@ -141,7 +141,7 @@ public record SaveVmHandler(
   private Optional<SaveVmResponse.Builder> replay(
       SaveCall call, Optional<Claim> found, long arrived) throws IOException {
     Optional<String> run = found.filter(VmOwnership::isHeld).map(VmOwnership::tokenOf);
-    Optional<Publication> earlier = saves.repeated(call);
+    Optional<SaveEntry> earlier = saves.repeated(call);
     Optional<SaveVmResponse.Builder> answer =
         earlier
             .map(this::responseOf)
@@ -172,16 +172,16 @@ public record SaveVmHandler(
   }
 
   /** Whether the VM may have changed since a save of its present run. A running guest has. */
-  private boolean isOutdated(Publication save, Claim claim) throws IOException {
+  private boolean isOutdated(SaveEntry save, Claim claim) throws IOException {
     return !save.getSocket().isEmpty()
         || !claim.getLastSave().equals(save.getToken())
         || hasRunSince(save);
   }
 
   /** Finds the save with which the same request has already ended its run. */
-  private Optional<Publication> finalSave(SaveCall call, Optional<Claim> found) throws IOException {
+  private Optional<SaveEntry> finalSave(SaveCall call, Optional<Claim> found) throws IOException {
     SaveVmRequest request = call.request();
-    Optional<Publication> save =
+    Optional<SaveEntry> save =
         journal
             .latest(entry -> request.getRelease() && call.isRepeatOf(entry))
             .filter(entry -> !entry.getDiscarded() && !entry.getConflict());
@@ -214,7 +214,7 @@ public record SaveVmHandler(
    * Whether a directory has changed since this save. Answering a new call with this save would then
    * make the caller believe that the changes are saved.
    */
-  private boolean hasRunSince(Publication save) throws IOException {
+  private boolean hasRunSince(SaveEntry save) throws IOException {
     for (DirectoryRecord record : records.all()) {
       if (record.getLast().getPublication().equals(save.getToken())
           && !record.getPrepared().getId().equals(save.getToken())

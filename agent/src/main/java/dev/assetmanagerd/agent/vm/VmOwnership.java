@@ -7,7 +7,7 @@ import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Claim.State;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.agent.vm.ClaimProtocol.Standing;
 import dev.assetmanagerd.agent.vm.ClaimProtocol.Verdict;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -113,7 +113,7 @@ final class VmOwnership {
   }
 
   /** The last accepted save, if only this host has it. */
-  Optional<Publication> pendingSave(Claim claim) {
+  Optional<SaveEntry> pendingSave(Claim claim) {
     return journal.find(claim.getLastSave()).filter(SaveJournal::isPending);
   }
 
@@ -193,7 +193,7 @@ final class VmOwnership {
             .isPresent()) {
       claims.put(
           claim.toBuilder()
-              .setLastSave(pendingSave(claim).map(Publication::getToken).orElse(""))
+              .setLastSave(pendingSave(claim).map(SaveEntry::getToken).orElse(""))
               .build());
       var _ = protocol.request(complete(request, claim));
     }
@@ -222,7 +222,7 @@ final class VmOwnership {
       return Optional.empty();
     }
     // Look before the read, so that its answer includes any save that is no longer pending.
-    Optional<Publication> pending = pendingSave(found);
+    Optional<SaveEntry> pending = pendingSave(found);
     Verdict verdict = protocol.read(found).orElse(null);
     if (verdict == null) {
       if (!isActive(found)
@@ -244,7 +244,7 @@ final class VmOwnership {
     if (pending.isEmpty() && !found.getLastSave().isEmpty() && !found.getLastSave().equals(head)) {
       throw OwnershipErrors.lastSaveMissing(found);
     }
-    return Optional.of(grant(claim, vm, pending.map(Publication::getToken).orElse(head)));
+    return Optional.of(grant(claim, vm, pending.map(SaveEntry::getToken).orElse(head)));
   }
 
   private Claim newClaim(String name, String path) throws IOException {
@@ -362,17 +362,17 @@ final class VmOwnership {
   }
 
   /** Whether a save belongs to a deleted VM whose name has been reused. */
-  boolean isOfEarlierVm(Publication save) {
+  boolean isOfEarlierVm(SaveEntry save) {
     return predatesCurrentVm(save).orElse(false);
   }
 
   /** Whether a save belongs to a deleted VM, with or without a successor. */
-  boolean isOfDeletedVm(Publication save) {
+  boolean isOfDeletedVm(SaveEntry save) {
     return predatesCurrentVm(save).orElse(true);
   }
 
   /** Empty if no VM has the name now. */
-  private Optional<Boolean> predatesCurrentVm(Publication save) {
+  private Optional<Boolean> predatesCurrentVm(SaveEntry save) {
     Claim none = Claim.newBuilder().setName(save.getSet().getVm().getName()).build();
     long seen = save.getSet().getSeenRevision();
     return Optional.of(protocol.send(none, HostState.Step.STEP_READ).answer())

@@ -8,10 +8,10 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.CallFailure;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.PendingSave;
 import dev.assetmanagerd.vm.v1.ReportedSave;
@@ -59,7 +59,7 @@ final class VmStateReporter {
   private final VmOwnership ownership;
   private final ClaimStore claims;
   private final SaveJournal journal;
-  private final Function<Publication, String> refusals;
+  private final Function<SaveEntry, String> refusals;
   private final Clock clock;
 
   /** The VMs of which the cluster may not know everything. */
@@ -84,7 +84,7 @@ final class VmStateReporter {
       VmOwnership ownership,
       ClaimStore claims,
       SaveJournal journal,
-      Function<Publication, String> refusals,
+      Function<SaveEntry, String> refusals,
       Clock clock) {
     this.ownership = ownership;
     this.claims = claims;
@@ -189,7 +189,7 @@ final class VmStateReporter {
   /** Returns whether nothing more will happen by itself. */
   private boolean report(HostState plain) throws IOException {
     String name = plain.getName();
-    List<Publication> pending = journal.pendingOf(name);
+    List<SaveEntry> pending = journal.pendingOf(name);
     long quietSince = clock.instant().getEpochSecond() - QUIET_SECONDS;
     HostState.Builder state = plain.toBuilder();
     pending.stream()
@@ -223,13 +223,13 @@ final class VmStateReporter {
         .latest(save.getSave().getId())
         .filter(entry ->
             entry.hasDurable()
-                && SnapshotRequestChecks.markOf(entry.getToken()).equals(save.getPublication()))
+                && SaveRequestChecks.markOf(entry.getToken()).equals(save.getPublication()))
         .isPresent();
   }
 
-  private ReportedSave describe(Publication entry, String host) {
+  private ReportedSave describe(SaveEntry entry, String host) {
     return ReportedSave.newBuilder()
-        .setPublication(SnapshotRequestChecks.markOf(entry.getToken()))
+        .setPublication(SaveRequestChecks.markOf(entry.getToken()))
         .setClaim(entry.getSet().getClaim())
         .setSeenRevision(entry.getSet().getSeenRevision())
         .setSave(

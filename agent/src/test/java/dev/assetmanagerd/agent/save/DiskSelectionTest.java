@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.storage.file.FileModes;
@@ -35,7 +35,7 @@ class DiskSelectionTest extends SaveFixture {
     write("initrd.img", "not a disk");
     Files.createFile(Files.createDirectory(vm.resolve("dev")).resolve("kvm"));
     pauseFull();
-    Publication save = save(paused().setCheckpoint("before"));
+    SaveEntry save = save(paused().setCheckpoint("before"));
     assertThat(names(save))
         .containsExactly("memory", "state", "disk", "vmlinux", VmSettingsFile.NAME);
     assertThat(warnings(save)).isEmpty();
@@ -62,7 +62,7 @@ class DiskSelectionTest extends SaveFixture {
   })
   void diskIsRecognisedByItsNameOrItsFirstBytes(String name, String start) throws IOException {
     write(name, start + pages("d"));
-    Publication save = save(stopped());
+    SaveEntry save = save(stopped());
     assertThat(stored(save, name)).isEqualTo(start + pages("d"));
     assertThat(warnings(save)).isEmpty();
   }
@@ -79,7 +79,7 @@ class DiskSelectionTest extends SaveFixture {
     write(name, "first");
     resume(save(stopped().addFiles(file(name).setDisk(true))));
     write(name, "second");
-    Publication save = save(stopped());
+    SaveEntry save = save(stopped());
     assertThat(stored(save, name)).isEqualTo("second");
     assertThat(save.getSet().getNote().getUses().getMonitorList()).isEmpty();
   }
@@ -103,7 +103,7 @@ class DiskSelectionTest extends SaveFixture {
     assertThatThrownBy(() -> save(stopped().addFiles(file("state").setDisk(true))))
         .hasMessageContaining("another name");
     write("disk", "shut down");
-    Publication save = save(stopped());
+    SaveEntry save = save(stopped());
     assertThat(names(save)).containsExactly("disk", "vmlinux");
     assertThat(warnings(save)).isEmpty();
   }

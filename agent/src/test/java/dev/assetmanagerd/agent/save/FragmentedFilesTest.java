@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.agent.save.capture.DiffUnusableException;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
@@ -44,7 +44,7 @@ class FragmentedFilesTest extends SaveFixture {
         .hasMessageContaining("more holes");
     fragment("disk");
 
-    Publication save = save(paused());
+    SaveEntry save = save(paused());
 
     for (String name : List.of("memory", "disk")) {
       try (LocalBlob stored = journal.saved().hold(save.getContent(), name)) {

@@ -8,7 +8,7 @@ import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import dev.assetmanagerd.storage.place.VmFiles;
 import java.io.IOException;
@@ -86,9 +86,9 @@ class HistoryRulesTest extends SaveFixture {
   @Test
   void saveIsLostWithItsAncestorButNotWithItsDescendant() throws IOException {
     pauseFull();
-    Publication second = save(paused());
+    SaveEntry second = save(paused());
     pauseFull();
-    Publication third = save(paused());
+    SaveEntry third = save(paused());
     journal.markLost(second, "overtaken");
     SaveAncestry lineage = new SaveAncestry(journal);
     assertThat(lineage.lost(third)).hasValue("overtaken");

@@ -10,7 +10,7 @@ import dev.assetmanagerd.agent.save.journal.JournalFixture;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Placed;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.manifest.VmSettingsFile;
@@ -49,7 +49,7 @@ class InheritedFileTest extends SaveFixture {
     assertThatThrownBy(() -> save(call)).hasMessageContaining("other hard links");
 
     Files.writeString(other, "kernel");
-    Publication save = save(call);
+    SaveEntry save = save(call);
     assertThat(names(save)).containsExactlyInAnyOrder("memory", "state", "disk", "vmlinux");
     assertThat(stored(save, "vmlinux")).isEqualTo("kernel");
   }
@@ -100,11 +100,11 @@ class InheritedFileTest extends SaveFixture {
   @Test
   void preparedMemoryIsTheBaseOfOnlyTheFirstDiff() throws IOException {
     pauseFull();
-    Publication full = save(paused());
+    SaveEntry full = save(paused());
     resume(full);
     endAndLoseMemory(full);
     pauseInto("diff", 'y', 1);
-    Publication first = save(paused("diff", true));
+    SaveEntry first = save(paused("diff", true));
     assertThat(stored(first, "memory")).isEqualTo(pages("xyxxxxxx"));
 
     endAndLoseMemory(first);
@@ -113,7 +113,7 @@ class InheritedFileTest extends SaveFixture {
   }
 
   /** Makes a save durable, with its memory in neither the cache nor the store. */
-  private void endAndLoseMemory(Publication save) throws IOException {
+  private void endAndLoseMemory(SaveEntry save) throws IOException {
     String checksum = Manifests.checksum(ByteString.copyFromUtf8(stored(save, "memory")));
     KnownSet.Builder set = save.getContent().toBuilder();
     set.addMembersBuilder().setId("lost").setChecksum(checksum).setSizeBytes(PAGES * PAGE);

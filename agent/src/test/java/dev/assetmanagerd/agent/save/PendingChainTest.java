@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.capture.DiffUnusableException;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
@@ -28,7 +28,7 @@ class PendingChainTest extends SaveFixture {
 
   private final Random random = new Random(1);
   private final byte[] memory = new byte[24 * CHANGE];
-  private Publication last;
+  private SaveEntry last;
 
   @BeforeEach
   void saveOnce() throws IOException {
@@ -71,7 +71,7 @@ class PendingChainTest extends SaveFixture {
   }
 
   private void discardAllButTheLast() throws IOException {
-    for (Publication entry : journal.pending()) {
+    for (SaveEntry entry : journal.pending()) {
       if (entry.getNumber() < last.getNumber()) {
         journal.discard(entry, ended -> {});
       }
@@ -123,7 +123,7 @@ class PendingChainTest extends SaveFixture {
   @Test
   void lossAtTheStartOfALongChainIsFoundOnceAndReportedBriefly() throws IOException {
     change(true);
-    Publication first = last;
+    SaveEntry first = last;
     for (int i = 0; i < 10; i++) {
       change(true);
     }
@@ -135,7 +135,7 @@ class PendingChainTest extends SaveFixture {
         .hasMessageNotContaining("s7 is lost");
 
     // An ancestor that was read again would now blame its own diff.
-    Publication parent = journal.find(last.getParent().getPublication()).orElseThrow();
+    SaveEntry parent = journal.find(last.getParent().getPublication()).orElseThrow();
     Files.delete(journal.files(parent).orElseThrow().path("memory", PendingSaveFiles.Form.DIFF));
     assertThatThrownBy(this::assertResumes)
         .hasMessageContaining("/" + first.getToken() + " is lost");

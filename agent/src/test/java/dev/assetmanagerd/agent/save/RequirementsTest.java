@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import java.io.IOException;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** What a save requires of the next host. */
 class RequirementsTest extends SaveFixture {
-  private static Map<String, String> requires(Publication save) {
+  private static Map<String, String> requires(SaveEntry save) {
     return save.getContent().getVariant().getRequiresMap();
   }
 

@@ -18,7 +18,7 @@ import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.journal.SaveReceipt;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.prepare.AssetResolver;
 import dev.assetmanagerd.host.prepare.PrepareSpec;
@@ -107,14 +107,13 @@ abstract class SaveFixture {
     SavePipeline.Admission admission =
         new SavePipeline.Admission() {
           @Override
-          public SavePipeline.Verdict checkEstimate(
-              Publication entry, Map<String, Long> dataBytes) {
+          public SavePipeline.Verdict checkEstimate(SaveEntry entry, Map<String, Long> dataBytes) {
             atAdmission.run();
             return new SavePipeline.Verdict(clusterAnswer.build(), false);
           }
 
           @Override
-          public Variant checkPacks(Publication entry, PendingSaveFiles files) {
+          public Variant checkPacks(SaveEntry entry, PendingSaveFiles files) {
             throw new AssertionError("no save is near a limit");
           }
         };
@@ -147,7 +146,7 @@ abstract class SaveFixture {
   }
 
   /** Prepares a pending save in the same directory, and leaves all other files there. */
-  void resume(Publication save) throws IOException {
+  void resume(SaveEntry save) throws IOException {
     for (SetFile file : save.getContent().getVariant().getFilesList()) {
       Files.deleteIfExists(vm.resolve(file.getName()));
       write(file.getName(), stored(save, file.getName()));
@@ -254,11 +253,11 @@ abstract class SaveFixture {
   }
 
   @CanIgnoreReturnValue
-  Publication save(SaveVmRequest.Builder call) throws IOException {
+  SaveEntry save(SaveVmRequest.Builder call) throws IOException {
     return save(call, VmOptions.getDefaultInstance());
   }
 
-  Publication save(SaveVmRequest.Builder call, VmOptions options) throws IOException {
+  SaveEntry save(SaveVmRequest.Builder call, VmOptions options) throws IOException {
     Claim claim =
         Claim.newBuilder().setId(7).setSaveNumber(journal.all().size()).setOptions(options).build();
     // Only the agent's own snapshots can be diffs.
@@ -285,28 +284,28 @@ abstract class SaveFixture {
   }
 
   @CanIgnoreReturnValue
-  Publication saveOf(String vmm, SaveVmRequest.Builder call) throws IOException {
+  SaveEntry saveOf(String vmm, SaveVmRequest.Builder call) throws IOException {
     return save(call, VmOptions.newBuilder().setMonitor(vmm).build());
   }
 
   @CanIgnoreReturnValue
-  Publication saveAfterRestart(SaveVmRequest.Builder call) throws IOException {
+  SaveEntry saveAfterRestart(SaveVmRequest.Builder call) throws IOException {
     restart();
     return save(call);
   }
 
   /** The bytes that a resume of a save would get. */
-  String stored(Publication save, String name) throws IOException {
+  String stored(SaveEntry save, String name) throws IOException {
     try (LocalBlob bytes = journal.saved().hold(save.getContent(), name)) {
       return Files.readString(bytes.path());
     }
   }
 
-  static List<String> names(Publication save) {
+  static List<String> names(SaveEntry save) {
     return Lists.transform(save.getContent().getVariant().getFilesList(), SetFile::getName);
   }
 
-  static List<String> warnings(Publication save) {
+  static List<String> warnings(SaveEntry save) {
     return save.getResponse().getWarningsList();
   }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.vm.v1.HostState;
 import dev.assetmanagerd.vm.v1.HostState.Step;
 import dev.assetmanagerd.vm.v1.VmOptions;
@@ -41,7 +41,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   @Test
   void formerOwnerGetsTheHeadAndNotItsPendingSave() throws Exception {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.forceRelease();
     assertThat(prepare("/b").getLastSave()).isEqualTo("head");
     ownership.requireKnown(save.getSet());
@@ -99,7 +99,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   @Test
   void emptyClusterEndsNeitherAClaimNorItsSave() throws Exception {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.exists = false;
     reports.send("vm");
     assertFails(
@@ -122,7 +122,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   @Test
   void lostClaimIsRestoredBeforeItsSaveIsUploaded() throws Exception {
     Claim claim = prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.forgetOwner();
     cluster.history.setRegistry("recovered");
     ownership.requireKnown(save.getSet());
@@ -136,7 +136,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   @Test
   void lostClaimOfAVmThatHasMovedOnIsKeptUntilItIsAbandoned() throws Exception {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.giveToAnotherHost();
     assertFails(
         Code.FAILED_PRECONDITION, "host other", () -> ownership.requireKnown(save.getSet()));
@@ -212,7 +212,7 @@ class ClaimProtocolTest extends OwnershipFixture {
   @Test
   void saveWithoutAStoredClaimWaitsUnlessTheClusterMayHaveForgottenIt() throws Exception {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     claims.remove(claim());
     ownership.requireKnown(save.getSet());
     cluster.forgetOwner();

@@ -3,7 +3,7 @@ package dev.assetmanagerd.agent.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.agent.v1.Claim;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.vm.v1.VmOptions;
 import io.grpc.Status.Code;
@@ -19,7 +19,7 @@ class OutdatedClaimTest extends OwnershipFixture {
   @Test
   void saveIsJudgedByItsOwnClaimAndLeavesTheCurrentOneAlone() throws IOException {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.forceRelease();
     Claim current = prepare("/b");
     cluster.ended.clear();

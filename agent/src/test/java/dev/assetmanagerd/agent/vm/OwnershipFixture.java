@@ -9,7 +9,7 @@ import dev.assetmanagerd.agent.save.journal.JournalFiles;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -106,10 +106,10 @@ abstract class OwnershipFixture {
   }
 
   @CanIgnoreReturnValue
-  Publication save(String id, boolean release) throws IOException {
+  SaveEntry save(String id, boolean release) throws IOException {
     Claim claim = claim();
-    Publication.Builder entry =
-        Publication.newBuilder()
+    SaveEntry.Builder entry =
+        SaveEntry.newBuilder()
             .setToken(id)
             .setAcceptedAt(clock.instant().getEpochSecond())
             .setDirectory(claim.getDirectory().toBuilder().setSequence(claim.getSaveNumber() + 1));
@@ -126,7 +126,7 @@ abstract class OwnershipFixture {
     return journal.accept(entry.build(), journal.begin(id, id));
   }
 
-  void upload(Publication save) throws IOException {
+  void upload(SaveEntry save) throws IOException {
     cluster.vm.getHeadBuilder().setId(save.getToken());
     journal.markDurable(save, Asset.getDefaultInstance(), save.getContent(), ended -> {});
   }

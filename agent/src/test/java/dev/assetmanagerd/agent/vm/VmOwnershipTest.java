@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.Claim.State;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.base.Scheduler;
@@ -78,7 +78,7 @@ class VmOwnershipTest extends OwnershipFixture {
   @Test
   void discardedSaveGivesWayToThePendingOneBeforeItAndThenToTheHead() throws Exception {
     prepare("/a");
-    Publication first = save("s1", false);
+    SaveEntry first = save("s1", false);
     journal.discard(save("s2", false), ended -> {});
     assertThat(claim().getLastSave()).isEqualTo("s1");
     journal.discard(first, ended -> {});
@@ -96,7 +96,7 @@ class VmOwnershipTest extends OwnershipFixture {
   @Test
   void releaseWaitsForTheLastSave() throws Exception {
     prepare("/a");
-    Publication save = save("s1", true);
+    SaveEntry save = save("s1", true);
     reports.send("vm");
     assertThat(cluster.vm.getOwner().getReleasing()).isTrue();
     assertThat(cluster.vm.getPending(0).getId()).isEqualTo("s1");
@@ -173,7 +173,7 @@ class VmOwnershipTest extends OwnershipFixture {
   void saveIsReportedOnlyIfItStaysPending() throws Exception {
     prepare("/a");
     reports.claimed("vm");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     reports.send("vm");
     assertThat(cluster.steps()).containsExactly(Step.STEP_CLAIM);
     clock = Clock.offset(clock, Duration.ofSeconds(3));
@@ -262,7 +262,7 @@ class VmOwnershipTest extends OwnershipFixture {
   @Test
   void saveOfADeletedVmDoesNotBelongToTheNextOfItsName() throws Exception {
     prepare("/a");
-    Publication save = save("s1", false);
+    SaveEntry save = save("s1", false);
     cluster.history.setFirstRevision(5);
     assertThat(ownership.isOfEarlierVm(save)).isFalse();
     cluster.history.setFirstRevision(6);

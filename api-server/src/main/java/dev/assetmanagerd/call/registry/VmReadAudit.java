@@ -42,7 +42,7 @@ public final class VmReadAudit {
                         .flatMap(part ->
                             Stream.concat(
                                 Stream.of(part), view.sets().holders(part, MAX_VMS).stream()))
-                        .flatMap(set -> view.snapshots().keeper(set).stream())
+                        .flatMap(set -> view.saves().keeper(set).stream())
                         .distinct()
                         .limit(MAX_VMS))
                 .distinct()
@@ -72,7 +72,7 @@ public final class VmReadAudit {
   private static Collection<Asset> oneFileOfEachOtherVm(
       RegistryView view, String vm, Collection<Asset> members) {
     Set<String> own =
-        view.snapshots().newest(vm).stream()
+        view.saves().newest(vm).stream()
             .flatMap(id -> view.asset(id).stream())
             .flatMap(head -> view.sets().membersWithoutLabels(head).stream())
             .map(Asset::getId)
@@ -82,7 +82,7 @@ public final class VmReadAudit {
       if (file.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE && !own.contains(file.getId())) {
         List<String> keepers =
             view.sets().holders(file.getId(), MAX_VMS).stream()
-                .flatMap(set -> view.snapshots().keeper(set).stream())
+                .flatMap(set -> view.saves().keeper(set).stream())
                 .toList();
         if (!keepers.contains(vm)) {
           keepers.forEach(other -> files.putIfAbsent(other, file));

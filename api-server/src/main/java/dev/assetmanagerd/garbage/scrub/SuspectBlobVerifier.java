@@ -80,7 +80,7 @@ public final class SuspectBlobVerifier {
 
   private void check(String location) throws IOException {
     List<Asset> assets = availableAt(location);
-    if (assets.stream().noneMatch(this::isInSnapshot)) {
+    if (assets.stream().noneMatch(this::isInSave)) {
       return;
     }
     Optional<BlobStat> stat = store.stat(location);
@@ -118,10 +118,10 @@ public final class SuspectBlobVerifier {
             .toList());
   }
 
-  private boolean isInSnapshot(Asset asset) {
+  private boolean isInSave(Asset asset) {
     return asset.getType() == AssetType.ASSET_TYPE_SNAPSHOT_FILE
         || registry.<Boolean>readLocal(view ->
             view.sets().holders(asset.getId(), MAX_ASSETS).stream()
-                .anyMatch(set -> view.snapshots().find(set).isPresent()));
+                .anyMatch(set -> view.saves().find(set).isPresent()));
   }
 }

@@ -27,8 +27,8 @@ import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.prepare.NodePrepareGuard;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.process.FailPoints;
-import dev.assetmanagerd.recovery.RecoveryRecordWriter;
 import dev.assetmanagerd.storage.blob.BlobStore;
+import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
 import java.util.concurrent.ScheduledExecutorService;
 
 /** The calls of the asset API, except uploads and garbage collection. */

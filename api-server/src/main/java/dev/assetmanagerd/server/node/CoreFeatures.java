@@ -43,13 +43,13 @@ import dev.assetmanagerd.pull.ImageService;
 import dev.assetmanagerd.pull.ImageTagRefresh;
 import dev.assetmanagerd.pull.PullRunner;
 import dev.assetmanagerd.raft.ReplicatedRegistry;
-import dev.assetmanagerd.recovery.RecoveryFeature;
 import dev.assetmanagerd.setup.node.BackupSetup;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.usage.FreedSpace;
 import dev.assetmanagerd.usage.UsageService;
 import dev.assetmanagerd.vm.ErasureService;
 import dev.assetmanagerd.vm.HostClaimRecovery;
+import dev.assetmanagerd.vm.recovery.RecoveryFeature;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 

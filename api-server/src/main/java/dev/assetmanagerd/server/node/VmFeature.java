@@ -8,11 +8,9 @@ import dev.assetmanagerd.config.AccessOptions;
 import dev.assetmanagerd.config.LeaseOptions;
 import dev.assetmanagerd.config.NodeConfig;
 import dev.assetmanagerd.config.S3Options;
-import dev.assetmanagerd.erasure.ErasureRecords;
 import dev.assetmanagerd.feature.NodeContext;
 import dev.assetmanagerd.fleet.FleetPrefetcher;
 import dev.assetmanagerd.garbage.GarbageFeature;
-import dev.assetmanagerd.recovery.RecoveryFeature;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.transfer.PackTransferPresigner;
@@ -22,6 +20,8 @@ import dev.assetmanagerd.vm.OwnerService;
 import dev.assetmanagerd.vm.VmEraser;
 import dev.assetmanagerd.vm.VmOwnerWaiter;
 import dev.assetmanagerd.vm.VmService;
+import dev.assetmanagerd.vm.erasure.ErasureRecords;
+import dev.assetmanagerd.vm.recovery.RecoveryFeature;
 import java.util.Optional;
 
 /**

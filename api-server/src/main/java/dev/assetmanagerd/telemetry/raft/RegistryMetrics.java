@@ -53,7 +53,7 @@ final class RegistryMetrics implements MultiCollector {
       unfinished(raft.query(RegistryView::unfinished), families);
       channels(raft.query(view -> view.channels().all()), families);
       deleted(raft.query(view -> view.deleted().total()), families);
-      pending(raft.query(view -> view.snapshots().vms().pendingOnHosts()), families);
+      pending(raft.query(view -> view.saves().vms().pendingOnHosts()), families);
       families.gauge(
           "assetmanager_blobs_condemned",
           "Blobs that the leader has yet to delete from the store",
@@ -61,7 +61,7 @@ final class RegistryMetrics implements MultiCollector {
       families.gauge(
           "assetmanager_snapshots_expired",
           "Snapshots that their VMs do not keep, and that the leader has yet to delete",
-          raft.<Long>query(view -> view.snapshots().countExpired()));
+          raft.<Long>query(view -> view.saves().countExpired()));
     } catch (RegistryException e) {
       log.debug("no metrics of the registry", e);
     }

@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
       SetUploadCommand.class,
       SetCommands.ShowCommand.class,
       SetDownloadCommand.class,
-      SnapshotCommands.ListCommand.class,
+      SaveCommands.ListCommand.class,
       ExpandCommand.class
     })
 public final class SetCommands {

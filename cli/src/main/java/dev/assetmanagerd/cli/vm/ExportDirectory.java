@@ -8,7 +8,7 @@ import dev.assetmanagerd.cli.base.OutputFile;
 import dev.assetmanagerd.cli.set.ManifestFile;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.manifest.VmRequestChecks;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.text.FileText;
@@ -69,9 +69,9 @@ record ExportDirectory(Path path) {
       }
       ManifestFile.merge(json, vm);
       VmRequestChecks.checked(vm.getOptions());
-      if (vm.getSavesCount() == 0 || vm.getSavesCount() > SnapshotRequestChecks.MAX_SAVES) {
+      if (vm.getSavesCount() == 0 || vm.getSavesCount() > SaveRequestChecks.MAX_SAVES) {
         throw ApiErrors.invalid(
-            "saves", "must have 1 to " + SnapshotRequestChecks.MAX_SAVES + " entries");
+            "saves", "must have 1 to " + SaveRequestChecks.MAX_SAVES + " entries");
       }
       for (int i = 0; i < vm.getSavesCount(); i++) {
         check("saves[" + i + "]", vm.getSaves(i));

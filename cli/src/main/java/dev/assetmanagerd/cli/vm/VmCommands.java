@@ -6,7 +6,7 @@ import dev.assetmanagerd.cli.base.OptionConverters;
 import dev.assetmanagerd.cli.base.PagedCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.set.HostRequirementOption;
-import dev.assetmanagerd.cli.set.SnapshotCommands;
+import dev.assetmanagerd.cli.set.SaveCommands;
 import dev.assetmanagerd.client.CallFailedException;
 import dev.assetmanagerd.client.NodeClient;
 import dev.assetmanagerd.vm.v1.GetVmRequest;
@@ -37,8 +37,8 @@ import picocli.CommandLine.Parameters;
       VmOwnerCommands.SaveCommand.class,
       VmOwnerCommands.WaitCommand.class,
       VmOwnerCommands.ReleaseCommand.class,
-      SnapshotCommands.PendingCommand.class,
-      SnapshotCommands.DiscardCommand.class,
+      SaveCommands.PendingCommand.class,
+      SaveCommands.DiscardCommand.class,
       VmCommands.RestoreCommand.class,
       VmCommands.UpdateCommand.class,
       VmCommands.ListCommand.class,

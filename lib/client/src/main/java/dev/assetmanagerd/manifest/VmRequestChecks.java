@@ -68,9 +68,9 @@ public final class VmRequestChecks {
   }
 
   public static void checkKeep(int keep) {
-    if (keep < 1 || keep > SnapshotRequestChecks.MAX_KEEP) {
+    if (keep < 1 || keep > SaveRequestChecks.MAX_KEEP) {
       throw ApiErrors.invalid(
-          "keep", "is " + keep + "; must be from 1 to " + SnapshotRequestChecks.MAX_KEEP);
+          "keep", "is " + keep + "; must be from 1 to " + SaveRequestChecks.MAX_KEEP);
     }
   }
 

@@ -3,8 +3,8 @@ package dev.assetmanagerd.registry.command;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.SetMember;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.table.LabelRows;
 import dev.assetmanagerd.registry.table.PullRows;
@@ -41,14 +41,14 @@ public record AssetRecoveryMetadata(Tables tables) {
   }
 
   /** Builds a VM's recovery record from its current state; empty if the VM is unknown. */
-  public Optional<VmNote> recoveryRecordOf(String name) {
+  public Optional<RecoveryRecord> recoveryRecordOf(String name) {
     VmRows vms = tables.vms();
     return vms.recoveryRecords()
         .state(name)
         .map(state -> {
           VmRecord record = vms.get(name);
-          VmNote.Builder note =
-              VmNote.newBuilder()
+          RecoveryRecord.Builder note =
+              RecoveryRecord.newBuilder()
                   .setName(name)
                   .setSequence(state.sequence())
                   .addAllAncestry(vms.recoveryRecords().ancestry().of(name).stored())
@@ -57,7 +57,7 @@ public record AssetRecoveryMetadata(Tables tables) {
                           .addAllEndedClaims(record.getEndedClaimsList()));
           new FormerBlobLists(tables).addTo(note);
           LabelBudget labels = new LabelBudget();
-          vms.snapshots().kept(name).forEach(id -> note.addSaves(labels.apply(of(id).build())));
+          vms.saves().kept(name).forEach(id -> note.addSaves(labels.apply(of(id).build())));
           note.getSavesList().stream()
               .flatMap(save -> save.getMembersList().stream())
               .map(SetMember::getAssetId)

@@ -15,7 +15,7 @@ import dev.assetmanagerd.log.v1.DeletionMarked.Why;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
@@ -205,11 +205,11 @@ record DeletionHandler(Transaction tx) {
       asset.clearLabels();
     }
     marked.addMarked(asset.setStatus(AssetStatus.ASSET_STATUS_DELETING).setReferenceCount(0));
-    Optional<SnapshotRecord> snapshot = snapshots.find(id);
+    Optional<SaveRecord> snapshot = snapshots.find(id);
     if (snapshot.isEmpty() && !SetRows.isFile(asset)) { // countless saves would displace the images
       new FormerIds(tx).add(asset);
     }
-    SnapshotRecord save = snapshot.orElse(SnapshotRecord.getDefaultInstance());
+    SaveRecord save = snapshot.orElse(SaveRecord.getDefaultInstance());
     tx.erasures().addFormer(save.getVm(), save.getUid(), asset.getLocation());
     snapshots.remove(id);
     for (Asset member : tx.sets().membersWithoutLabels(asset)) {

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.registry.command;
 
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.legacy.LegacyErasureRows;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -19,7 +19,7 @@ public record ErasedVms(Tables tables) {
   public static final int ERASURES_OF_NAME = 16;
 
   /** Whether a recovery record belongs to an erased VM. */
-  public boolean covers(VmNote record) {
+  public boolean covers(RecoveryRecord record) {
     return hasUids() ? isErased(record.getName(), record.getRecord()) : older().covers(record);
   }
 

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.registry.command;
 
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.registry.table.vm.VmUidRows;
@@ -15,14 +15,14 @@ record FormerBlobLists(Tables tables) {
   private static final int MAX_EARLIER = 32;
   private static final int MAX_EARLIER_BYTES = 128 << 10;
 
-  void addTo(VmNote.Builder record) {
+  void addTo(RecoveryRecord.Builder record) {
     String name = record.getName();
     addLists(name, record);
     int bytes = 0;
     for (VmUidRows.Known vm : tables.vms().uids().unerased(name, MAX_EARLIER)) {
       if (vm.record().hasOptions() && bytes < MAX_EARLIER_BYTES) {
-        VmNote.Builder earlier =
-            VmNote.newBuilder()
+        RecoveryRecord.Builder earlier =
+            RecoveryRecord.newBuilder()
                 .setRecord(vm.record().toBuilder().clearEndedClaims().clearResults());
         addLists(name, earlier);
         bytes += earlier.build().getSerializedSize();
@@ -31,7 +31,7 @@ record FormerBlobLists(Tables tables) {
     }
   }
 
-  private void addLists(String name, VmNote.Builder vm) {
+  private void addLists(String name, RecoveryRecord.Builder vm) {
     String uid = VmRows.uid(name, vm.getRecord());
     for (String location : tables.erasures().formerForRecord(name, uid)) {
       vm.addFormerLocations(location);
@@ -42,11 +42,11 @@ record FormerBlobLists(Tables tables) {
   }
 
   /** Adds the lists of a record to the registry. */
-  void recover(VmNote record) {
+  void recover(RecoveryRecord record) {
     String name = record.getName();
     recoverLists(name, record);
     if (tables.has(FormatFeature.BLOB_WRITERS)) {
-      for (VmNote earlier : record.getEarlierList()) {
+      for (RecoveryRecord earlier : record.getEarlierList()) {
         String uid = VmRows.uid(name, earlier.getRecord());
         if (!uid.equals(VmRows.uid(name, record.getRecord()))
             && tables
@@ -62,7 +62,7 @@ record FormerBlobLists(Tables tables) {
     }
   }
 
-  private void recoverLists(String name, VmNote vm) {
+  private void recoverLists(String name, RecoveryRecord vm) {
     String uid = VmRows.uid(name, vm.getRecord());
     vm.getFormerLocationsList()
         .forEach(location -> tables.erasures().addFormer(name, uid, location));

@@ -12,11 +12,11 @@ import dev.assetmanagerd.log.v1.DeletedRecord;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeAssets;
 import dev.assetmanagerd.log.v1.RecoverVm;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.SetStoreOwner;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.StoreOwner;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.legacy.LegacyBlobRelease;
@@ -128,7 +128,7 @@ record RecoveryHandler(Transaction tx) {
           Rule.RULE_CHANGED, "note", "the format level was raised meanwhile");
     }
     VmRows vms = tx.vms();
-    VmNote note = command.getNote();
+    RecoveryRecord note = command.getNote();
     String name = note.getName();
     if (vms.recoveryRecords().owner().filter(StoreOwner::getRecovering).isEmpty()) {
       return Rejections.rejected(Rule.RULE_CHANGED, "note", "the cluster is not recovering");
@@ -138,7 +138,7 @@ record RecoveryHandler(Transaction tx) {
       return malformed;
     }
     if (command.getFirst()) {
-      vms.snapshots().expire(name);
+      vms.saves().expire(name);
     }
     addSaves(note);
     if (command.getLast()) {
@@ -157,7 +157,7 @@ record RecoveryHandler(Transaction tx) {
   }
 
   /** Registers the saves of a recovery record, with their files. */
-  void addSaves(VmNote record) {
+  void addSaves(RecoveryRecord record) {
     Map<String, String> ids = new HashMap<>();
     record
         .getMembersList()
@@ -169,7 +169,7 @@ record RecoveryHandler(Transaction tx) {
           .forEach(member ->
               member.setAssetId(
                   Objects.requireNonNull(ids.get(key(member.getAssetId(), member.getChecksum())))));
-      SnapshotRecord.Builder snapshot = save.getSnapshot().toBuilder();
+      SaveRecord.Builder snapshot = save.getSnapshot().toBuilder();
       String uid = VmRows.uid(record.getName(), record.getRecord());
       if (snapshot.getUid().isEmpty()) {
         snapshot.setUid(uid);
@@ -189,7 +189,7 @@ record RecoveryHandler(Transaction tx) {
     return tx.has(FormatFeature.RECONCILIATION) ? id + "@" + checksum : id;
   }
 
-  @Nullable Outcome malformed(VmNote note) {
+  @Nullable Outcome malformed(RecoveryRecord note) {
     Set<String> members =
         note.getMembersList().stream()
             .map(member -> key(member.getAsset().getId(), member.getAsset().getChecksum()))

@@ -1,8 +1,8 @@
 package dev.assetmanagerd.registry.command;
 
 import dev.assetmanagerd.log.v1.DeletedRecord;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.SetMember;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.blob.DeletedAssetRows;
 import dev.assetmanagerd.registry.transaction.Tables;
@@ -20,15 +20,15 @@ public record ReplacedSaves(Tables tables) {
   private static final int MAX_CONSIDERED = 256;
 
   /** The VM's record as it is written to the store; empty for an unknown VM. */
-  public Optional<VmNote> recordOf(String name) {
+  public Optional<RecoveryRecord> recordOf(String name) {
     return new AssetRecoveryMetadata(tables).recoveryRecordOf(name).map(this::addedTo);
   }
 
-  private VmNote addedTo(VmNote record) {
+  private RecoveryRecord addedTo(RecoveryRecord record) {
     if (!tables.has(FormatFeature.REPLACED_SAVES) || record.getSavesCount() == 0) {
       return record;
     }
-    VmNote.Builder replaced = VmNote.newBuilder();
+    RecoveryRecord.Builder replaced = RecoveryRecord.newBuilder();
     LabelBudget labels = new LabelBudget();
     List<Supplier<DeletedRecord>> all = candidates(record.getName());
     for (int i = 0; i < all.size(); i++) {
@@ -68,7 +68,7 @@ public record ReplacedSaves(Tables tables) {
    * Whether a save of this VM expired or was replaced. False for saves that were deleted
    * explicitly, and for those of an earlier VM with the same name.
    */
-  private static boolean wasReplaced(DeletedRecord save, VmNote vm) {
+  private static boolean wasReplaced(DeletedRecord save, RecoveryRecord vm) {
     return (save.getDeletedAt() == 0 || save.getCollected())
         && save.getSnapshot().getVm().equals(vm.getName())
         && save.getSnapshot().getNumber() >= vm.getRecord().getFirstNumber();

@@ -16,8 +16,8 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.SetMember;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
 import dev.assetmanagerd.log.v1.UndeleteAsset;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.Standings;
@@ -128,7 +128,7 @@ record UndeleteHandler(Transaction tx) {
               .formatted(
                   id, command.getNumber() == 0 ? "" : " and the number " + command.getNumber()));
     }
-    SnapshotRecord snapshot = deletion.record().getSnapshot();
+    SaveRecord snapshot = deletion.record().getSnapshot();
     VmRecord vm = tx.vms().get(snapshot.getVm());
     if (vm.getManaged() && vm.getDeleted() && snapshot.getNumber() >= vm.getFirstNumber()) {
       return Rejections.rejected(

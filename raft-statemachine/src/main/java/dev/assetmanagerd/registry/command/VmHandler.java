@@ -8,7 +8,7 @@ import dev.assetmanagerd.log.v1.ImportVm;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
 import dev.assetmanagerd.log.v1.RemoveVm;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.UndeleteVm;
 import dev.assetmanagerd.log.v1.VmChanged;
 import dev.assetmanagerd.log.v1.VmRecord;
@@ -156,7 +156,7 @@ record VmHandler(Transaction tx) {
     if (options(vm.get(), edit).getLabelsCount() > AssetListing.LABELS_MAX) {
       return Rejections.invalid("labels", "the VM would have more than " + AssetListing.LABELS_MAX);
     }
-    return vms.snapshots().kept(name).containsAll(edit.getRemoveCheckpointsList())
+    return vms.saves().kept(name).containsAll(edit.getRemoveCheckpointsList())
         ? null
         : Rejections.rejected(
             Rule.RULE_CHANGED, "remove_checkpoints", "the VM does not keep all of them");
@@ -179,7 +179,7 @@ record VmHandler(Transaction tx) {
    */
   static VmRecord.Builder edited(VmRows vms, String name, EditVm edit) {
     VmRecord vm = vms.get(name);
-    SaveRows snapshots = vms.snapshots();
+    SaveRows snapshots = vms.saves();
     for (String id : edit.getRemoveCheckpointsList()) {
       if (snapshots.newest(name).equals(Optional.of(id))) {
         snapshots.setCheckpoint(id, "");
@@ -230,7 +230,7 @@ record VmHandler(Transaction tx) {
           "name",
           "the VM \"" + name + "\" was erased, which cannot be undone");
     }
-    SaveRows snapshots = vms.snapshots();
+    SaveRows snapshots = vms.saves();
     List<String> present = snapshots.endedWith(name);
     Map<Long, String> saves = new TreeMap<>(Comparator.reverseOrder());
     new TreeMap<>(vm.getDeletedSavesMap()).forEach((id, number) -> saves.put(number, id));
@@ -280,15 +280,15 @@ record VmHandler(Transaction tx) {
       return Rejections.invalid("snapshot_ids", "must name a snapshot, and none twice");
     }
     for (String id : ids) {
-      if (vms.snapshots().find(id).filter(snapshot -> snapshot.getVm().isEmpty()).isEmpty()) {
+      if (vms.saves().find(id).filter(snapshot -> snapshot.getVm().isEmpty()).isEmpty()) {
         return Rejections.invalid(
             "snapshot_ids", "\"" + id + "\" is no snapshot, or belongs to a VM");
       }
     }
     VmRecord.Builder vm = create(name, command.getOptions()).clearWritesRecorded();
     for (String id : Lists.reverse(ids)) {
-      SnapshotRecord snapshot = vms.snapshots().find(id).orElseThrow();
-      vms.snapshots().remove(id);
+      SaveRecord snapshot = vms.saves().find(id).orElseThrow();
+      vms.saves().remove(id);
       VmHeadUpdater.append(vms, vm, id, snapshot.toBuilder().setVm(name).build());
     }
     vms.renew(name, vm);

@@ -6,7 +6,7 @@ import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RegisterAsset;
 import dev.assetmanagerd.log.v1.RegisterSet;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.Rejections;
@@ -44,12 +44,12 @@ record VmHeadUpdater(Transaction tx) {
       if (claim == 0 && busy.isPresent()) {
         return Rejections.rejected(Rule.RULE_VM_STATE, "name", busy.get());
       }
-      if (vms.snapshots().newest(name).isEmpty()) {
+      if (vms.saves().newest(name).isEmpty()) {
         return Rejections.rejected(
             Rule.RULE_CHANGED, "name", "another VM has got the name \"" + name + "\" meanwhile");
       }
     }
-    return vms.snapshots()
+    return vms.saves()
         .conflict(command)
         .map(why -> Rejections.rejected(Rule.RULE_CHANGED, "vm", why))
         .orElse(null);
@@ -57,8 +57,8 @@ record VmHeadUpdater(Transaction tx) {
 
   void add(String id, RegisterSet command) {
     VmRows vms = tx.vms();
-    SaveRows snapshots = vms.snapshots();
-    SnapshotRecord snapshot = withImage(snapshots, command);
+    SaveRows snapshots = vms.saves();
+    SaveRecord snapshot = withImage(snapshots, command);
     String name = snapshot.getVm();
     List<String> replaced = snapshots.replacedBy(command);
     if (name.isEmpty() || !tx.has(FormatFeature.VMS)) {
@@ -98,8 +98,8 @@ record VmHeadUpdater(Transaction tx) {
    * Returns the save's record with its image set. A save from the VM's owner inherits the image of
    * the previous head.
    */
-  private SnapshotRecord withImage(SaveRows snapshots, RegisterSet command) {
-    SnapshotRecord.Builder snapshot =
+  private SaveRecord withImage(SaveRows snapshots, RegisterSet command) {
+    SaveRecord.Builder snapshot =
         command.getSnapshot().toBuilder()
             .setImage(command.getHead().getImage())
             .setMemoryDropped(command.getHead().getClaim() != 0);
@@ -112,12 +112,12 @@ record VmHeadUpdater(Transaction tx) {
     return snapshot.build();
   }
 
-  static void append(VmRows vms, VmRecord.Builder vm, String id, SnapshotRecord snapshot) {
-    SnapshotRecord own = snapshot.toBuilder().setUid(VmRows.uid(snapshot.getVm(), vm)).build();
-    vm.setRevision(vms.snapshots().append(id, own, Math.max(1, vm.getRevision()) + 1))
+  static void append(VmRows vms, VmRecord.Builder vm, String id, SaveRecord snapshot) {
+    SaveRecord own = snapshot.toBuilder().setUid(VmRows.uid(snapshot.getVm(), vm)).build();
+    vm.setRevision(vms.saves().append(id, own, Math.max(1, vm.getRevision()) + 1))
         .clearDiverged()
         .clearLast()
-        .addAllLast(vms.snapshots().names(id));
+        .addAllLast(vms.saves().names(id));
   }
 
   /**
@@ -125,7 +125,7 @@ record VmHeadUpdater(Transaction tx) {
    * name, because the forked save will expire.
    */
   private static String origin(VmRows vms, String source) {
-    String other = vms.snapshots().find(source).map(SnapshotRecord::getVm).orElse("");
+    String other = vms.saves().find(source).map(SaveRecord::getVm).orElse("");
     return other.isEmpty() ? source : "vm:" + other;
   }
 
@@ -140,7 +140,7 @@ record VmHeadUpdater(Transaction tx) {
     if (head.hasCreate()) {
       String source = command.getSnapshot().getParent();
       tx.audit().objects().add(source);
-      vms.snapshots().find(source).ifPresent(save -> tx.audit().objects().addVm(save.getVm()));
+      vms.saves().find(source).ifPresent(save -> tx.audit().objects().addVm(save.getVm()));
       return new VmHandler(tx)
           .create(name, head.getCreate())
           .setHost(head.getEdit().getHost())
@@ -152,7 +152,7 @@ record VmHeadUpdater(Transaction tx) {
     }
     if (command.hasHead()) {
       VmRecord.Builder vm = VmHandler.edited(vms, name, head.getEdit());
-      SaveRows saves = vms.snapshots();
+      SaveRows saves = vms.saves();
       saves.newest(name).ifPresent(id -> nameIfUnnamed(saves, id, head.getCheckpoint()));
       Set<String> fallbacks = new HashSet<>(head.getMoreFallbacksList());
       fallbacks.add(head.getIntactSave());

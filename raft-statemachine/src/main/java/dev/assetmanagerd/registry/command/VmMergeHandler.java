@@ -7,8 +7,8 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.assetmanagerd.log.v1.MergeVm;
 import dev.assetmanagerd.log.v1.Outcome;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.Rejection.Rule;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.audit.AuditEventDefinition;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -69,9 +69,9 @@ record VmMergeHandler(Transaction tx) {
       return Rejections.rejected(
           Rule.RULE_CHANGED, "sha256", "another node is merging the VM \"" + name + "\"");
     }
-    VmNote record;
+    RecoveryRecord record;
     try {
-      record = VmNote.parseFrom(bytes);
+      record = RecoveryRecord.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
       return Rejections.invalid("piece", "the pieces are not a recovery record");
     }
@@ -107,14 +107,14 @@ record VmMergeHandler(Transaction tx) {
     return ByteString.copyFrom(earlier).concat(last.getPiece()).toByteArray();
   }
 
-  private void replace(VmNote record) {
+  private void replace(RecoveryRecord record) {
     VmRows vms = tx.vms();
     String name = record.getName();
     VmRecord old = vms.get(name);
     VmRecord.Builder vm = record.getRecord().toBuilder();
     // If the registry already has this deletion, keep its saves so that it can be undone.
     if (!(old.getDeleted() && vm.getDeleted() && old.getRevision() == vm.getRevision())) {
-      vms.snapshots().expire(name);
+      vms.saves().expire(name);
     }
     new RecoveryHandler(tx).addSaves(record);
     if (vm.getDeleted()) {

@@ -83,11 +83,10 @@ record VmOwnerHandler(Transaction tx) {
     }
     boolean adopts = state.getStep() == HostState.Step.STEP_ADOPT;
     boolean fits =
-        vms.snapshots()
+        vms.saves()
             .newest(name)
             .map(head ->
-                !adopts
-                    || !Collections.disjoint(state.getAncestorsList(), vms.snapshots().names(head)))
+                !adopts || !Collections.disjoint(state.getAncestorsList(), vms.saves().names(head)))
             .orElse(adopts);
 
     if (!fits
@@ -130,7 +129,7 @@ record VmOwnerHandler(Transaction tx) {
     long granted = state.getOwner().getSince();
     boolean claimedSince = old.hasOwner() && old.getOwner().getSince() >= granted;
     boolean savedSince =
-        vms.snapshots()
+        vms.saves()
             .newest(name)
             .filter(head -> !head.equals(state.getLastSave()))
             .flatMap(head -> AssetRows.find(tx.sql, head))
@@ -163,7 +162,7 @@ record VmOwnerHandler(Transaction tx) {
             .clearFormerOwners()
             .addAllFormerOwners(owners)
             .setHost(command.getProvedHost().isEmpty() ? host : command.getProvedHost())
-            .setGivenSave(command.getConfined() ? vms.snapshots().newest(name).orElse("") : "")
+            .setGivenSave(command.getConfined() ? vms.saves().newest(name).orElse("") : "")
             .setClaim(state.getClaim())
             .setOwner(state.getOwner().toBuilder().setSince(since)));
   }
@@ -184,7 +183,7 @@ record VmOwnerHandler(Transaction tx) {
       VmRows.endClaim(vm, state.getClaim());
       vms.put(name, vm);
     } else if (state.getLastSave().isEmpty()
-        || vms.snapshots().newest(name).equals(Optional.of(state.getLastSave()))) {
+        || vms.saves().newest(name).equals(Optional.of(state.getLastSave()))) {
       if (!state.getNotStarted()) {
         vms.recordResult(vm, /* cutShort= */ state.getLastSave().isEmpty());
       }
@@ -203,7 +202,7 @@ record VmOwnerHandler(Transaction tx) {
                     || save.getSeenRevision() == 0
                     || save.getSeenRevision() >= old.getDeletedRevision())
             .filter(save ->
-                vms.snapshots()
+                vms.saves()
                     .find(save.getSave().getId())
                     .filter(landed -> landed.getPublication().equals(save.getPublication()))
                     .isEmpty())
@@ -236,7 +235,7 @@ record VmOwnerHandler(Transaction tx) {
     if (old == null) {
       return VmHandler.unknown(name);
     }
-    String head = vms.snapshots().newest(name).orElse("");
+    String head = vms.saves().newest(name).orElse("");
     if (!command.getExpectedHead().isEmpty() && !command.getExpectedHead().equals(head)) {
       return Rejections.rejected(
           Rule.RULE_CHANGED,

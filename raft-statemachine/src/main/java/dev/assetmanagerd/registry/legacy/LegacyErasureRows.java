@@ -1,6 +1,6 @@
 package dev.assetmanagerd.registry.legacy;
 
-import dev.assetmanagerd.log.v1.VmNote;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.blob.ErasureRows;
@@ -44,7 +44,7 @@ public record LegacyErasureRows(ErasureRows rows) {
   }
 
   /** Whether a recovery record belongs to an erased VM. */
-  public boolean covers(VmNote record) {
+  public boolean covers(RecoveryRecord record) {
     return of(record.getName()).stream().anyMatch(erasure -> covers(erasure, record));
   }
 
@@ -53,7 +53,7 @@ public record LegacyErasureRows(ErasureRows rows) {
    * outdated, so the erasure also covers saves that it did not know, but not other VMs of that
    * name.
    */
-  private boolean covers(Erasure erasure, VmNote record) {
+  private boolean covers(Erasure erasure, RecoveryRecord record) {
     String name = record.getName();
     String uid = VmRows.uid(name, record.getRecord());
     if (!erasure.getUid().equals(uid)) {

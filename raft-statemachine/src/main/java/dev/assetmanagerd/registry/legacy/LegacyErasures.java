@@ -41,7 +41,7 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
   public Erasure.Builder eraseBlobs(VmRows vms, String name, int backend) {
     LegacyErasureRows older = new LegacyErasureRows(tx.erasures());
     VmRecord vm = vms.get(name);
-    List<String> saves = vms.snapshots().of(name);
+    List<String> saves = vms.saves().of(name);
     VmBlobOrigins origins = new VmBlobOrigins(tx, name);
     long begin = origins.begin();
     boolean lasting = tx.has(FormatFeature.LASTING_ERASURE);
@@ -131,8 +131,8 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
       members.addAll(purgeLooseFiles(ofDeletedSaves));
     }
     deletions.delete(
-        vms.snapshots().of(name).stream()
-            .filter(id -> vms.snapshots().hasExpired(id))
+        vms.saves().of(name).stream()
+            .filter(id -> vms.saves().hasExpired(id))
             .filter(id ->
                 covered || erased.contains(AssetRows.find(tx.sql, id).orElseThrow().getLocation()))
             .toList());
@@ -179,7 +179,7 @@ public record LegacyErasures(Transaction tx, LegacyErasures.Deletions deletions)
    */
   private boolean hasOnlyOlderSaves(VmRows vms, Erasure erasure) {
     String name = erasure.getName();
-    List<String> saves = vms.snapshots().kept(name);
+    List<String> saves = vms.saves().kept(name);
     return tx.has(FormatFeature.ERASURE_OF_OLDER_SAVES)
         && !saves.isEmpty()
         && VmRows.uid(name, vms.get(name)).equals(erasure.getUid())

@@ -3,8 +3,8 @@ package dev.assetmanagerd.registry.legacy;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.EditVm;
 import dev.assetmanagerd.log.v1.NewHead;
+import dev.assetmanagerd.log.v1.RecoveryRecord;
 import dev.assetmanagerd.log.v1.RegisterSet;
-import dev.assetmanagerd.log.v1.VmNote;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.blob.StoreRows;
 import dev.assetmanagerd.registry.table.quota.QuotaAccounting;
@@ -131,7 +131,7 @@ public final class LegacyFieldLevels {
     return level;
   }
 
-  private static boolean hasUids(VmNote record) {
+  private static boolean hasUids(RecoveryRecord record) {
     return record.getRecord().getWritesRecorded()
         || record.getWrittenLocationsCount() > 0
         || record.getEarlierCount() > 0

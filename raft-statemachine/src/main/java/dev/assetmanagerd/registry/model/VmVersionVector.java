@@ -1,7 +1,7 @@
 package dev.assetmanagerd.registry.model;
 
 import com.google.common.collect.Iterables;
-import dev.assetmanagerd.log.v1.VmNoteOrBuilder;
+import dev.assetmanagerd.log.v1.RecoveryRecordOrBuilder;
 import dev.assetmanagerd.log.v1.VmVersion;
 import java.util.Comparator;
 import java.util.List;
@@ -29,7 +29,7 @@ public record VmVersionVector(List<VmVersion> versions) {
     return VmVersion.newBuilder().setEpoch(epoch).setSequence(sequence).build();
   }
 
-  public static VmVersionVector of(VmNoteOrBuilder record) {
+  public static VmVersionVector of(RecoveryRecordOrBuilder record) {
     return new VmVersionVector(
         record.getAncestryCount() == 0
             ? List.of(version(0, record.getSequence()))

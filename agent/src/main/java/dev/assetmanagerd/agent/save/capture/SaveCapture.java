@@ -14,7 +14,7 @@ import dev.assetmanagerd.agent.save.pack.UploadDiskReservation;
 import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
 import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
 import dev.assetmanagerd.host.files.PackResources;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.packing.BadPackException;

@@ -8,7 +8,7 @@ import com.google.protobuf.UnknownFieldSet;
 import dev.assetmanagerd.agent.v1.Claim;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.storage.file.ByteRangeList;
 import dev.assetmanagerd.storage.file.SparseFiles;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
@@ -74,7 +74,7 @@ public final class DiffRangeCodec {
   }
 
   /** The memory that an entry's ranges take. */
-  public static long bytesIn(Publication entry) {
+  public static long bytesIn(SaveEntry entry) {
     return entry.getDiffsMap().values().stream()
         .mapToLong(diff -> diff.getDistances().size())
         .sum();
@@ -91,8 +91,8 @@ public final class DiffRangeCodec {
     return record.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance()).build();
   }
 
-  public static Publication compact(Publication entry) {
-    Publication.Builder next = entry.toBuilder();
+  public static SaveEntry compact(SaveEntry entry) {
+    SaveEntry.Builder next = entry.toBuilder();
     entry.getDiffsMap().forEach((name, diff) -> next.putDiffs(name, compact(diff)));
     return (entry.hasDirectory() ? next.setDirectory(compact(entry.getDirectory())) : next).build();
   }

@@ -1,6 +1,6 @@
 package dev.assetmanagerd.agent.save.inventory;
 
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.manifest.Manifests;
@@ -43,7 +43,7 @@ public record SaveCall(SaveVmRequest request, String socket, boolean allowsDiff)
   }
 
   /** Whether an equal call has made this save. */
-  public boolean isRepeatOf(Publication save) {
+  public boolean isRepeatOf(SaveEntry save) {
     return request.equals(save.getSave()) && socket.equals(save.getSocket());
   }
 }

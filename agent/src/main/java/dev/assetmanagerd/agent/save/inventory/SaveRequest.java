@@ -4,7 +4,7 @@ import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.manifest.HostProperties;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.manifest.VmFileRole;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.Manifest;
@@ -59,7 +59,7 @@ public record SaveRequest(
           "the VM has no writable disk, so there is nothing to save; save it while it runs (--socket), or use \"vm release\"");
     }
     FieldChecks.labels("labels", set.getLabelsMap());
-    SnapshotRequestChecks.check(set);
+    SaveRequestChecks.check(set);
     Variant.Builder variant = Variant.newBuilder().putAllRequires(allRequirements());
     for (SnapshotFile file : files) {
       if (omit.contains(file.getName())) {

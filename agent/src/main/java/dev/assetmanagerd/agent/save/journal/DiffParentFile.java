@@ -2,8 +2,8 @@ package dev.assetmanagerd.agent.save.journal;
 
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
-import dev.assetmanagerd.agent.v1.Publication.Linked;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Linked;
 import dev.assetmanagerd.packing.LayeredFile;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save.journal;
 
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.host.files.SetFiles;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.agent.save.journal;
 
 import dev.assetmanagerd.agent.save.inventory.DiffRangeCodec;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.client.ErrorReason;
 import java.util.List;
 
@@ -20,7 +20,7 @@ record JournalCapacity(long rangeBytesPerVm) {
   private static final long MAX_PENDING_BYTES = 16 << 20;
 
   /** Throws if the host has too many pending saves. */
-  void requireRoomOnHost(List<Publication> pending) {
+  void requireRoomOnHost(List<SaveEntry> pending) {
     if (pending.size() >= MAX_PENDING
         || (pending.size() >= MAX_PENDING_ANCESTORS && countedBytes(pending) > MAX_PENDING_BYTES)) {
       throw ErrorReason.HOST_FULL.error(
@@ -29,13 +29,13 @@ record JournalCapacity(long rangeBytesPerVm) {
   }
 
   /** Leaves out one share of ranges, or a single VM could lower the limit of all others. */
-  private long countedBytes(List<Publication> pending) {
-    return pending.stream().mapToLong(Publication::getSerializedSize).sum()
+  private long countedBytes(List<SaveEntry> pending) {
+    return pending.stream().mapToLong(SaveEntry::getSerializedSize).sum()
         - Math.min(rangeBytesPerVm, rangeBytes(pending));
   }
 
   /** Throws if a new save would have too many pending ancestors. */
-  void requireRoomAfter(List<Publication> ancestors) {
+  void requireRoomAfter(List<SaveEntry> ancestors) {
     if (ancestors.size() >= MAX_PENDING_ANCESTORS) {
       throw ErrorReason.HOST_FULL.error(
           MAX_PENDING_ANCESTORS
@@ -47,7 +47,7 @@ record JournalCapacity(long rangeBytesPerVm) {
     }
   }
 
-  private static long rangeBytes(List<Publication> entries) {
+  private static long rangeBytes(List<SaveEntry> entries) {
     return entries.stream().mapToLong(DiffRangeCodec::bytesIn).sum();
   }
 }

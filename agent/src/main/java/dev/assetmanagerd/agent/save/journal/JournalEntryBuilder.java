@@ -6,9 +6,9 @@ import dev.assetmanagerd.agent.save.inventory.SaveRequest;
 import dev.assetmanagerd.agent.save.validate.PlannedSaveFile;
 import dev.assetmanagerd.agent.save.validate.SavePlan;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.manifest.HostProperties;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.model.Warnings;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
@@ -22,11 +22,11 @@ public final class JournalEntryBuilder {
   private JournalEntryBuilder() {}
 
   /** Describes a save whose files are not copied yet, so that the cluster can be asked about it. */
-  public static Publication planned(SaveReceipt receipt, SavePlan plan) {
+  public static SaveEntry planned(SaveReceipt receipt, SavePlan plan) {
     SaveRequest request = plan.request();
     CreateSetRequest set = registration(receipt, plan);
-    Publication.Builder entry =
-        Publication.newBuilder()
+    SaveEntry.Builder entry =
+        SaveEntry.newBuilder()
             .setToken(receipt.token())
             .setCallerKey(receipt.callerKey())
             .setAcceptedAt(receipt.time().getEpochSecond())
@@ -58,7 +58,7 @@ public final class JournalEntryBuilder {
   }
 
   private static KnownSet content(CreateSetRequest set, SavePlan plan) {
-    int ancestors = SnapshotRequestChecks.MAX_ANCESTORS - 1;
+    int ancestors = SaveRequestChecks.MAX_ANCESTORS - 1;
     return KnownSet.newBuilder()
         .setId(set.getId())
         .setPublication(set.getPublication())
@@ -80,10 +80,10 @@ public final class JournalEntryBuilder {
    *
    * @param verdict what the cluster has said about the VM; empty if it has not answered
    */
-  public static Publication captured(
-      Publication planned, CapturedSave save, CheckSnapshotResponse verdict, SaveAncestry lineage) {
+  public static SaveEntry captured(
+      SaveEntry planned, CapturedSave save, CheckSnapshotResponse verdict, SaveAncestry lineage) {
     Optional<String> conflict = lineage.conflict(planned, verdict);
-    Publication.Builder entry =
+    SaveEntry.Builder entry =
         planned.toBuilder()
             .putAllDiffs(save.diffs())
             .putAllLinkedNanos(save.linkedNanos())
@@ -104,7 +104,7 @@ public final class JournalEntryBuilder {
   }
 
   /** Adds packs that were written before the save was accepted, so that the upload reuses them. */
-  public static Publication withPacks(Publication entry, Variant packs) {
+  public static SaveEntry withPacks(SaveEntry entry, Variant packs) {
     return entry.toBuilder().setPlan(packs).build();
   }
 
@@ -125,7 +125,7 @@ public final class JournalEntryBuilder {
         .setUid(uid)
         .putAllLabels(set.getLabelsMap())
         .setRevision(set.getSeenRevision())
-        .setNote(SnapshotRequestChecks.noteOf(set))
+        .setNote(SaveRequestChecks.noteOf(set))
         .build();
   }
 }

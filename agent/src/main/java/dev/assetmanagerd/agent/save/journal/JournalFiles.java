@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save.journal;
 
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.inventory.DiffRangeCodec;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.storage.file.Preallocation;
@@ -63,8 +63,8 @@ public final class JournalFiles {
    *
    * @param unknown gets all that no entry explains
    */
-  List<Publication> recover(OrphanedSaveFiles unknown) throws IOException {
-    Map<String, Publication> entries = new HashMap<>();
+  List<SaveEntry> recover(OrphanedSaveFiles unknown) throws IOException {
+    Map<String, SaveEntry> entries = new HashMap<>();
     List<Path> damaged = new ArrayList<>();
     for (Path file : ChecksummedFiles.list(root)) {
       String token = String.valueOf(file.getFileName());
@@ -76,11 +76,11 @@ public final class JournalFiles {
                 entry -> entries.put(token, withRecordedEnd(entry)), () -> damaged.add(file));
       }
     }
-    List<Publication> copies = new ArrayList<>();
+    List<SaveEntry> copies = new ArrayList<>();
     for (Path directory : ChecksummedFiles.list(filesRoot)) {
       String token = String.valueOf(directory.getFileName());
-      Publication entry = entries.get(token);
-      Optional<Publication> copy = read(directory.resolve(COPY), token);
+      SaveEntry entry = entries.get(token);
+      Optional<SaveEntry> copy = read(directory.resolve(COPY), token);
       if (entry == null ? isDisposable(directory) : !SaveJournal.isPending(entry)) {
         log.info("deleting {}, whose save has ended or was never accepted", directory);
         PendingSaveFiles.delete(directory);
@@ -97,9 +97,9 @@ public final class JournalFiles {
     return List.copyOf(entries.values());
   }
 
-  private Publication withRecordedEnd(Publication entry) {
+  private SaveEntry withRecordedEnd(SaveEntry entry) {
     String token = entry.getToken();
-    Optional<Publication> ended =
+    Optional<SaveEntry> ended =
         SaveJournal.isPending(entry)
             ? read(endedRoot.resolve(token), token)
                 .map(end -> end.toBuilder().setNumber(entry.getNumber()).build())
@@ -115,15 +115,15 @@ public final class JournalFiles {
         && (names.length == 0 || Files.exists(PendingSaveFiles.disposableMark(directory)));
   }
 
-  private void restore(List<Publication> copies, Map<String, Publication> entries) {
+  private void restore(List<SaveEntry> copies, Map<String, SaveEntry> entries) {
     // Saves that were accepted with another AGENT_DIR may have the numbers of this one.
     NavigableSet<Long> numbers = new TreeSet<>();
     entries.values().forEach(entry -> numbers.add(entry.getNumber()));
     boolean renumber = false;
-    copies.sort(Comparator.comparingLong(Publication::getNumber));
-    for (Publication copy : copies) {
+    copies.sort(Comparator.comparingLong(SaveEntry::getNumber));
+    for (SaveEntry copy : copies) {
       renumber |= numbers.contains(copy.getNumber());
-      Publication entry =
+      SaveEntry entry =
           copy.toBuilder()
               .setNumber(renumber ? numbers.last() + 1 : copy.getNumber())
               .setRestored(true)
@@ -140,9 +140,9 @@ public final class JournalFiles {
     }
   }
 
-  private static Optional<Publication> read(Path file, String token) {
+  private static Optional<SaveEntry> read(Path file, String token) {
     try {
-      return Optional.of(DiffRangeCodec.compact(Publication.parseFrom(ChecksummedFiles.read(file))))
+      return Optional.of(DiffRangeCodec.compact(SaveEntry.parseFrom(ChecksummedFiles.read(file))))
           .filter(entry -> entry.getToken().equals(token));
     } catch (IOException e) {
       if (Files.exists(file)) {
@@ -161,7 +161,7 @@ public final class JournalFiles {
   }
 
   /** Writes both copies of a new entry, or none. */
-  public void add(Publication entry) throws IOException {
+  public void add(SaveEntry entry) throws IOException {
     Path directory = directoryOf(entry.getToken());
     Path mark = PendingSaveFiles.disposableMark(directory);
     byte[] bytes = encode(entry);
@@ -187,7 +187,7 @@ public final class JournalFiles {
   }
 
   /** Replaces an entry. The copy in AGENT_DIR decides, so only that one must be written. */
-  void replace(Publication entry) throws IOException {
+  void replace(SaveEntry entry) throws IOException {
     Path file = root.resolve(entry.getToken());
     try {
       write(file, entry);
@@ -226,7 +226,7 @@ public final class JournalFiles {
     }
   }
 
-  private static void tryWrite(Path file, Publication entry) {
+  private static void tryWrite(Path file, SaveEntry entry) {
     try {
       write(file, entry);
     } catch (IOException e) {
@@ -237,12 +237,12 @@ public final class JournalFiles {
     }
   }
 
-  private static void write(Path file, Publication entry) throws IOException {
+  private static void write(Path file, SaveEntry entry) throws IOException {
     ChecksummedFiles.createDirectory(DurableFiles.directoryOf(file));
     DurableFiles.write(file, encode(entry));
   }
 
-  private static byte[] encode(Publication entry) {
+  private static byte[] encode(SaveEntry entry) {
     return ChecksummedFiles.encode(entry);
   }
 }

@@ -5,9 +5,9 @@ import com.google.common.collect.Iterables;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
-import dev.assetmanagerd.agent.v1.Publication.Linked;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Linked;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.client.ErrorReason;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * the files. Thread-safe.
  */
 public record PendingSaveFile(
-    SaveJournal journal, Publication entry, PendingSaveFiles files, String name) {
+    SaveJournal journal, SaveEntry entry, PendingSaveFiles files, String name) {
   private static final Logger log = LoggerFactory.getLogger(PendingSaveFile.class);
   private static final String NO_PARENT = "its parent's file is damaged, and has no other copy: ";
 

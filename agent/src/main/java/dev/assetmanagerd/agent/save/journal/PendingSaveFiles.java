@@ -8,9 +8,9 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
-import dev.assetmanagerd.agent.v1.Publication.Linked;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Linked;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.BadPackException;
@@ -102,7 +102,7 @@ public final class PendingSaveFiles {
   /** By the names of the files of the set. */
   private final Map<String, Linked> linked;
 
-  PendingSaveFiles(Path directory, BlobCache cache, Publication entry, PackSizeThresholds sizes) {
+  PendingSaveFiles(Path directory, BlobCache cache, SaveEntry entry, PackSizeThresholds sizes) {
     this.directory = directory;
     this.reservations = cache.reservations();
     this.trusted = new VerifiedPendingFiles(sizes, cache);
@@ -140,7 +140,7 @@ public final class PendingSaveFiles {
 
   /** Adds what a restart must know about the files. */
   @CanIgnoreReturnValue
-  Publication.Builder describeIn(Publication.Builder entry) {
+  SaveEntry.Builder describeIn(SaveEntry.Builder entry) {
     return entry.putAllChecksums(checksums).putAllLinked(linked);
   }
 
@@ -265,7 +265,7 @@ public final class PendingSaveFiles {
         : bytes + Math.min(GUEST_MARGIN_BYTES, directory.toFile().getTotalSpace() / 100);
   }
 
-  public DiffCopy diff(Publication entry, String name) {
+  public DiffCopy diff(SaveEntry entry, String name) {
     return new DiffCopy(
         path(name, Form.DIFF),
         JournalMessages.ranges(entry.getDiffsOrThrow(name)),

@@ -1,9 +1,9 @@
 package dev.assetmanagerd.agent.save.journal;
 
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.GetSetResponse;
@@ -26,9 +26,9 @@ public record SaveAncestry(SaveJournal journal) {
                   ? mark
                   : journal
                       .find(mark)
-                      .filter(Publication::hasDurable)
+                      .filter(SaveEntry::hasDurable)
                       .map(entry -> entry.getDurable().getChecksum())
-                      .orElseGet(() -> SnapshotRequestChecks.markOf(mark))));
+                      .orElseGet(() -> SaveRequestChecks.markOf(mark))));
     }
     return names;
   }
@@ -46,20 +46,20 @@ public record SaveAncestry(SaveJournal journal) {
   }
 
   /** Why a save can never become its VM's newest: the cluster has rejected it or an ancestor. */
-  public Optional<String> lost(PublicationOrBuilder entry) {
+  public Optional<String> lost(SaveEntryOrBuilder entry) {
     return entry.getContent().getMarksList().stream()
         .flatMap(mark -> journal.find(mark).stream())
         .filter(one -> isOfSameVm(one.getSet(), entry.getSet()))
 
         // A damaged one may only have been overtaken by its own descendants.
         .filter(one -> !one.getDamaged() || one.getToken().equals(entry.getToken()))
-        .map(Publication::getLost)
+        .map(SaveEntry::getLost)
         .filter(why -> !why.isEmpty())
         .findFirst();
   }
 
   /** Why a new save is not expected to become its VM's newest. */
-  Optional<String> conflict(PublicationOrBuilder entry, CheckSnapshotResponse verdict) {
+  Optional<String> conflict(SaveEntryOrBuilder entry, CheckSnapshotResponse verdict) {
     // Below format level 8, the cluster does not recognise a parent that is just being registered.
     boolean reliable = verdict.getRevision() != 0 || entry.getParent().getPublication().isEmpty();
     return Optional.of(verdict.getConflict())
@@ -72,7 +72,7 @@ public record SaveAncestry(SaveJournal journal) {
    *
    * @param stored the cluster's newest; empty if it has none, or is away
    */
-  public Optional<Publication> newest(List<Publication> pending, GetSetResponse stored) {
+  public Optional<SaveEntry> newest(List<SaveEntry> pending, GetSetResponse stored) {
     return pending.stream()
         .filter(entry -> lost(entry).isEmpty())
         .filter(entry ->
@@ -84,7 +84,7 @@ public record SaveAncestry(SaveJournal journal) {
         .reduce((newest, next) -> SaveJournal.comesFrom(next, newest) ? next : newest);
   }
 
-  private boolean comesFrom(Publication entry, GetSetResponse stored) {
+  private boolean comesFrom(SaveEntry entry, GetSetResponse stored) {
     String id = stored.getAsset().getId();
     List<String> names = ancestry(entry.getContent());
     return names.contains(id + "@" + stored.getAsset().getChecksum())

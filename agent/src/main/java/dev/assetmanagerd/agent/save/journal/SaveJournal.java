@@ -5,8 +5,8 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.v1.DirectoryRecord;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -40,10 +40,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The saves that this agent has accepted. Each has an entry, a {@link Publication}, in its own
- * file. An entry is pending until it is durable or discarded. It stays for a time after that, to
- * answer calls that name its id or its idempotency key. Thread-safe; only changes wait for the
- * disk.
+ * The saves that this agent has accepted. Each has an entry, a {@link SaveEntry}, in its own file.
+ * An entry is pending until it is durable or discarded. It stays for a time after that, to answer
+ * calls that name its id or its idempotency key. Thread-safe; only changes wait for the disk.
  */
 public final class SaveJournal {
   private static final JournalCapacity CAPACITY =
@@ -63,14 +62,14 @@ public final class SaveJournal {
   private final SaveLimits limits;
 
   // By token.
-  private final Map<String, Publication> entries = new ConcurrentHashMap<>();
+  private final Map<String, SaveEntry> entries = new ConcurrentHashMap<>();
   private final Map<String, PendingSaveFiles> files = new ConcurrentHashMap<>();
 
   /** The tokens by the numbers of their entries. */
   private final NavigableMap<Long, String> order = new ConcurrentSkipListMap<>();
 
   /** Trimmed entries that still answer replays, by key. Other searches need not scan them. */
-  private final Map<String, Publication> trimmed = new ConcurrentHashMap<>();
+  private final Map<String, SaveEntry> trimmed = new ConcurrentHashMap<>();
 
   private final AtomicLong ends = new AtomicLong();
 
@@ -105,7 +104,7 @@ public final class SaveJournal {
     this.directories = directories;
     this.failPoints = failPoints;
     this.limits = new SaveLimits(packs().threads);
-    for (Publication entry : disk.recover(unknown)) {
+    for (SaveEntry entry : disk.recover(unknown)) {
       entries.put(entry.getToken(), entry);
       order.put(entry.getNumber(), entry.getToken());
       lastNumber = Math.max(lastNumber, entry.getNumber());
@@ -119,8 +118,8 @@ public final class SaveJournal {
     pending().forEach(entry -> directories.recover(entry.getDirectory()));
   }
 
-  public static boolean isPending(Publication entry) {
-    return entry.getEndCase() == Publication.EndCase.END_NOT_SET;
+  public static boolean isPending(SaveEntry entry) {
+    return entry.getEndCase() == SaveEntry.EndCase.END_NOT_SET;
   }
 
   public OrphanedSaveFiles unknown() {
@@ -152,15 +151,15 @@ public final class SaveJournal {
   }
 
   /** The oldest first. */
-  public List<Publication> pending() {
-    return unordered().sorted(Comparator.comparingLong(Publication::getNumber)).toList();
+  public List<SaveEntry> pending() {
+    return unordered().sorted(Comparator.comparingLong(SaveEntry::getNumber)).toList();
   }
 
-  public Optional<Publication> pending(String id) {
+  public Optional<SaveEntry> pending(String id) {
     return unordered().filter(entry -> entry.getSet().getId().equals(id)).findAny();
   }
 
-  private Stream<Publication> unordered() {
+  private Stream<SaveEntry> unordered() {
     return files.keySet().stream()
         .map(entries::get)
         .filter(entry -> entry != null && isPending(entry));
@@ -171,27 +170,27 @@ public final class SaveJournal {
     return ends.get();
   }
 
-  public Optional<Publication> find(String token) {
+  public Optional<SaveEntry> find(String token) {
     return Optional.ofNullable(entries.get(token));
   }
 
-  public Optional<Publication> latest(Predicate<Publication> wanted) {
+  public Optional<SaveEntry> latest(Predicate<SaveEntry> wanted) {
     return order.descendingMap().values().stream()
         .map(entries::get)
         .filter(entry -> entry != null && wanted.test(entry))
         .findFirst();
   }
 
-  public Collection<Publication> all() {
+  public Collection<SaveEntry> all() {
     return entries.values();
   }
 
-  public Optional<Publication> latest(String id) {
+  public Optional<SaveEntry> latest(String id) {
     return latest(entry -> entry.getSet().getId().equals(id));
   }
 
   /** The entry that an earlier call with this idempotency key has made. */
-  public Optional<Publication> withKey(String callerKey, Instant now) {
+  public Optional<SaveEntry> withKey(String callerKey, Instant now) {
     return callerKey.isEmpty()
         ? Optional.empty()
         : latest(entry -> entry.getCallerKey().equals(callerKey) && answersReplays(entry, now))
@@ -200,33 +199,33 @@ public final class SaveJournal {
                     .filter(entry -> answersReplays(entry, now)));
   }
 
-  private static boolean answersReplays(Publication entry, Instant now) {
+  private static boolean answersReplays(SaveEntry entry, Instant now) {
     return !entry.getCallerKey().isEmpty()
         && (isPending(entry) || entry.getAcceptedAt() > now.minus(KEY_LIFE).getEpochSecond());
   }
 
   /** Empty once the save is durable or discarded. */
-  public Optional<PendingSaveFiles> files(Publication entry) {
+  public Optional<PendingSaveFiles> files(SaveEntry entry) {
     return Optional.ofNullable(files.get(entry.getToken()));
   }
 
   /** Adds the ids and checksums that a set has received by becoming durable. */
   public KnownSet current(KnownSet set) {
     return find(set.getPublication())
-        .filter(Publication::hasContent)
-        .map(Publication::getContent)
+        .filter(SaveEntry::hasContent)
+        .map(SaveEntry::getContent)
         .orElse(set);
   }
 
   /** The pending saves of a VM, the oldest first. */
-  public List<Publication> pendingOf(String vm) {
+  public List<SaveEntry> pendingOf(String vm) {
     return unordered()
         .filter(entry -> entry.getSet().hasVm() && entry.getSet().getVm().getName().equals(vm))
-        .sorted(Comparator.comparingLong(Publication::getNumber))
+        .sorted(Comparator.comparingLong(SaveEntry::getNumber))
         .toList();
   }
 
-  public static boolean comesFrom(PublicationOrBuilder later, Publication earlier) {
+  public static boolean comesFrom(SaveEntryOrBuilder later, SaveEntry earlier) {
     return later.getContent().getMarksList().contains(earlier.getToken());
   }
 
@@ -253,7 +252,7 @@ public final class SaveJournal {
   public PendingSaveFiles begin(String token, String id) throws IOException {
     requireCapacityFor(id);
     return new PendingSaveFiles(
-        disk.begin(token), cache, Publication.getDefaultInstance(), packs().sizes);
+        disk.begin(token), cache, SaveEntry.getDefaultInstance(), packs().sizes);
   }
 
   /** Throws if the id is taken, or too many saves are pending. */
@@ -279,13 +278,13 @@ public final class SaveJournal {
   }
 
   /** When this returns, the save survives a power cut. */
-  public Publication accept(Publication draft, PendingSaveFiles own) throws IOException {
+  public SaveEntry accept(SaveEntry draft, PendingSaveFiles own) throws IOException {
     own.flush();
     failPoints.hit(FailPoint.PUBLISH_AFTER_COPY);
     if (draft.hasSave()) {
       references.saving(draft.getContent(), own);
     }
-    Publication entry;
+    SaveEntry entry;
     synchronized (this) {
       requireCapacityFor(draft.getSet().getId());
       entry = own.describeIn(draft.toBuilder()).setNumber(++lastNumber).build();
@@ -303,37 +302,37 @@ public final class SaveJournal {
   }
 
   /** Records the packs that were written, so that all attempts send the same request. */
-  public void setPlan(Publication entry, Variant plan) throws IOException {
+  public void setPlan(SaveEntry entry, Variant plan) throws IOException {
     update(entry, next -> next.setPlan(plan));
   }
 
   /** Call it before replacing the packs. */
-  public void clearPlan(Publication entry) throws IOException {
-    if (find(entry.getToken()).filter(Publication::hasPlan).isPresent()) {
-      update(entry, Publication.Builder::clearPlan);
+  public void clearPlan(SaveEntry entry) throws IOException {
+    if (find(entry.getToken()).filter(SaveEntry::hasPlan).isPresent()) {
+      update(entry, SaveEntry.Builder::clearPlan);
     }
   }
 
   /** The store lacks this member, so the next plan must not build on it. */
-  public void markMemberLost(Publication entry, String assetId) throws IOException {
+  public void markMemberLost(SaveEntry entry, String assetId) throws IOException {
     update(entry, next -> next.addLostIds(assetId));
   }
 
   /** The save can never become its VM's newest. */
-  public void markLost(Publication entry, String why) throws IOException {
+  public void markLost(SaveEntry entry, String why) throws IOException {
     update(entry, next -> next.setConflict(true).setLost(why));
   }
 
-  public void setUid(Publication entry, String uid) throws IOException {
+  public void setUid(SaveEntry entry, String uid) throws IOException {
     update(entry, next -> next.getContentBuilder().getInfoBuilder().setUid(uid));
   }
 
-  public void markDamaged(Publication entry) throws IOException {
+  public void markDamaged(SaveEntry entry) throws IOException {
     update(entry, next -> next.setDamaged(true));
   }
 
   /** Returns false if the save is not pending any more. */
-  public boolean markLeaseReleased(Publication entry) throws IOException {
+  public boolean markLeaseReleased(SaveEntry entry) throws IOException {
     return update(entry, next -> next.setLeaseReleased(true));
   }
 
@@ -343,26 +342,26 @@ public final class SaveJournal {
    * @param beforeWrite sees the final entry, while nobody else can change it
    */
   public void markDurable(
-      Publication entry, Asset set, KnownSet stored, Consumer<PublicationOrBuilder> beforeWrite)
+      SaveEntry entry, Asset set, KnownSet stored, Consumer<SaveEntryOrBuilder> beforeWrite)
       throws IOException {
     end(entry, ended -> beforeWrite.accept(ended.setDurable(set).setContent(stored)));
   }
 
-  public void discard(Publication entry, Consumer<PublicationOrBuilder> beforeWrite)
+  public void discard(SaveEntry entry, Consumer<SaveEntryOrBuilder> beforeWrite)
       throws IOException {
     end(entry, ended -> beforeWrite.accept(ended.setDiscarded(true)));
   }
 
   /** Changes an entry. Returns false if it is not pending any more. */
   @CanIgnoreReturnValue
-  synchronized boolean update(Publication entry, Consumer<Publication.Builder> change)
+  synchronized boolean update(SaveEntry entry, Consumer<SaveEntry.Builder> change)
       throws IOException {
-    Optional<Publication.Builder> now =
-        find(entry.getToken()).filter(SaveJournal::isPending).map(Publication::toBuilder);
+    Optional<SaveEntry.Builder> now =
+        find(entry.getToken()).filter(SaveJournal::isPending).map(SaveEntry::toBuilder);
     if (now.isPresent()) {
       files(entry).ifPresent(own -> own.describeIn(now.get()));
       change.accept(now.get());
-      Publication changed = now.get().build();
+      SaveEntry changed = now.get().build();
       disk.replace(changed);
       entries.put(changed.getToken(), changed);
     }
@@ -370,7 +369,7 @@ public final class SaveJournal {
   }
 
   /** Makes an entry durable or discarded, and deletes its files. */
-  void end(Publication entry, Consumer<Publication.Builder> end) throws IOException {
+  void end(SaveEntry entry, Consumer<SaveEntry.Builder> end) throws IOException {
     directories.flush(entry.getDirectory());
     update(
         entry,
@@ -389,7 +388,7 @@ public final class SaveJournal {
 
   /** Forgets the oldest entries, and frees the memory for content that nothing refers to. */
   public synchronized void trim(Instant now) {
-    for (Publication entry : List.copyOf(trimmed.values())) {
+    for (SaveEntry entry : List.copyOf(trimmed.values())) {
       if (!answersReplays(entry, now)) {
         trimmed.remove(entry.getCallerKey());
         disk.forget(entry.getToken());
@@ -404,7 +403,7 @@ public final class SaveJournal {
                 List.of(record.getPrepared().getPublication(), record.getLast().getPublication())));
     int newer = 0;
     for (String token : order.descendingMap().values()) {
-      Publication entry = Objects.requireNonNull(entries.get(token));
+      SaveEntry entry = Objects.requireNonNull(entries.get(token));
       int age = needed.contains(token) ? 0 : newer;
       newer += isPending(entry) ? 0 : 1;
       if (age > MAX_ENDED) {

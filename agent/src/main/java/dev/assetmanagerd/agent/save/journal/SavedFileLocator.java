@@ -3,7 +3,7 @@ package dev.assetmanagerd.agent.save.journal;
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import java.io.IOException;
 import java.util.Optional;

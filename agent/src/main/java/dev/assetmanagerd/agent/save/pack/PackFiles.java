@@ -4,7 +4,7 @@ import dev.assetmanagerd.agent.save.journal.PendingFileReflink;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.set.v1.SetFile;

@@ -1,7 +1,7 @@
 package dev.assetmanagerd.agent.save.pack;
 
 import dev.assetmanagerd.agent.save.inventory.JournalMessages;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
 import dev.assetmanagerd.packing.PackSizeThresholds;
 
 /** How a new file of a save is stored in the cluster. */
@@ -12,11 +12,11 @@ public enum SaveFileEncoding {
   /** A layer, with the changes since the parent. */
   LAYERS;
 
-  public static boolean isPacked(PublicationOrBuilder entry) {
+  public static boolean isPacked(SaveEntryOrBuilder entry) {
     return entry.getRequest().getPacked() || entry.getRequest().hasVm();
   }
 
-  static SaveFileEncoding of(PublicationOrBuilder entry, String name, PackSizeThresholds sizes) {
+  static SaveFileEncoding of(SaveEntryOrBuilder entry, String name, PackSizeThresholds sizes) {
     if (!isPacked(entry)) {
       return PLAIN;
     }

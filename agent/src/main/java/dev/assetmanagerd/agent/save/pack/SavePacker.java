@@ -6,7 +6,7 @@ import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFile;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.PackThreads;
@@ -24,7 +24,7 @@ import java.util.function.Supplier;
 
 /** Writes the packs of one pending save. Blocks. */
 public record SavePacker(
-    SaveJournal journal, Publication entry, PendingSaveFiles files, Target cluster) {
+    SaveJournal journal, SaveEntry entry, PendingSaveFiles files, Target cluster) {
   /** How many further assets the quotas must allow before layers are split into small pieces. */
   private static final int SPARE_ASSETS = 256;
 

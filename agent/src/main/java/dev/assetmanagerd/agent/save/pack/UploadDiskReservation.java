@@ -6,7 +6,7 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFiles;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.host.files.PageHashTableCache;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.Packs;
@@ -23,7 +23,7 @@ import java.util.Optional;
  * the disk so that none of them can be uploaded.
  */
 public record UploadDiskReservation(
-    SaveJournal journal, Publication planned, PendingSaveFiles files) {
+    SaveJournal journal, SaveEntry planned, PendingSaveFiles files) {
   public SaveFileEncoding encoding(String name) {
     return SaveFileEncoding.of(planned, name, journal.packs().sizes);
   }

@@ -11,7 +11,7 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.pack.PackFiles;
 import dev.assetmanagerd.agent.save.pack.SaveFileEncoding;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.Deadlines;
@@ -50,7 +50,7 @@ final class SaveSender implements AutoCloseable {
   private final ClusterClient cluster;
   private final String node;
   private final SaveJournal journal;
-  private final Publication entry;
+  private final SaveEntry entry;
   private final PendingSaveFiles files;
   private final Variant plan;
   private final CreateSetRequest request;
@@ -64,7 +64,7 @@ final class SaveSender implements AutoCloseable {
       ClusterClient cluster,
       String node,
       SaveJournal journal,
-      Publication entry,
+      SaveEntry entry,
       PendingSaveFiles files,
       Variant plan) {
     this.cluster = cluster;

@@ -18,10 +18,10 @@ import dev.assetmanagerd.agent.v1.AgentServiceGrpc;
 import dev.assetmanagerd.agent.v1.DescribeAssetsRequest;
 import dev.assetmanagerd.agent.v1.KnownAsset;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.Publication.Checksum;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
 import dev.assetmanagerd.agent.v1.ResolveAssetsResponse;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntry.Checksum;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -30,7 +30,7 @@ import dev.assetmanagerd.client.ErrorReason;
 import dev.assetmanagerd.host.files.SetFiles;
 import dev.assetmanagerd.host.prepare.AssetResolver.Found;
 import dev.assetmanagerd.manifest.Manifests;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.CreateSetRequest;
 import dev.assetmanagerd.set.v1.SetFile;
@@ -61,7 +61,7 @@ public final class UploadAttempt implements SavePacker.Target {
   private final ClusterClient cluster;
   private final ClusterAssetResolver assets;
   private final SaveJournal journal;
-  private final Publication entry;
+  private final SaveEntry entry;
   private final PendingSaveFiles files;
   private final KnownSet parent;
 
@@ -80,7 +80,7 @@ public final class UploadAttempt implements SavePacker.Target {
       ClusterClient cluster,
       ClusterAssetResolver assets,
       SaveJournal journal,
-      Publication entry,
+      SaveEntry entry,
       PendingSaveFiles files) {
     this.cluster = cluster;
     this.assets = assets;
@@ -92,7 +92,7 @@ public final class UploadAttempt implements SavePacker.Target {
   }
 
   public static CreateSetRequest request(
-      SaveJournal journal, PublicationOrBuilder entry, Variant variant) {
+      SaveJournal journal, SaveEntryOrBuilder entry, Variant variant) {
     CreateSetRequest.Builder set =
         entry.getSet().toBuilder()
             .addAllAncestors(new SaveAncestry(journal).ancestry(entry.getParent()));
@@ -201,7 +201,7 @@ public final class UploadAttempt implements SavePacker.Target {
 
   /** Asks, in the name of its caller, whether the cluster would accept a save. */
   public static CompletableFuture<NodeSelector.Reply<CheckSnapshotResponse>> check(
-      ClusterClient cluster, PublicationOrBuilder entry, CreateSetRequest request) {
+      ClusterClient cluster, SaveEntryOrBuilder entry, CreateSetRequest request) {
     return cluster.call(
         SetServiceGrpc.getCheckSnapshotMethod(),
         request,
@@ -278,10 +278,7 @@ public final class UploadAttempt implements SavePacker.Target {
         .getAssetsList()
         .stream()
         .filter(known ->
-            known
-                .getSnapshot()
-                .getPublication()
-                .equals(SnapshotRequestChecks.markOf(entry.getToken())))
+            known.getSnapshot().getPublication().equals(SaveRequestChecks.markOf(entry.getToken())))
         .map(KnownAsset::getAsset)
         .filter(set -> set.getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE)
         .findAny();

@@ -2,7 +2,7 @@ package dev.assetmanagerd.agent.save.upload;
 
 import dev.assetmanagerd.agent.save.journal.SaveAncestry;
 import dev.assetmanagerd.agent.save.journal.SaveJournal;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.call.Deadlines;
 import io.grpc.Deadline;
@@ -38,7 +38,7 @@ final class UploadJob {
     DAMAGED
   }
 
-  final Publication accepted;
+  final SaveEntry accepted;
   State state = State.QUEUED;
   Obstacle obstacle;
   String problem = "";
@@ -56,7 +56,7 @@ final class UploadJob {
   /** The jobs that this one may have to wait for. */
   private List<UploadJob> earlier;
 
-  UploadJob(Publication accepted, Collection<UploadJob> others) {
+  UploadJob(SaveEntry accepted, Collection<UploadJob> others) {
     this.accepted = accepted;
     this.obstacle = accepted.getDamaged() ? Obstacle.DAMAGED : Obstacle.NONE;
     this.earlier = others.stream().filter(other -> isChildOf(other) || isOfSameVm(other)).toList();

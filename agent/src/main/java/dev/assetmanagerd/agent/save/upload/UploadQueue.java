@@ -9,8 +9,8 @@ import dev.assetmanagerd.agent.save.journal.SaveJournal;
 import dev.assetmanagerd.agent.save.upload.UploadJob.Obstacle;
 import dev.assetmanagerd.agent.save.upload.UploadJob.State;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
-import dev.assetmanagerd.agent.v1.PublicationOrBuilder;
+import dev.assetmanagerd.agent.v1.SaveEntry;
+import dev.assetmanagerd.agent.v1.SaveEntryOrBuilder;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.base.Backoff;
@@ -106,7 +106,7 @@ public final class UploadQueue implements AutoCloseable {
         "Age of the oldest snapshot that is not durable yet",
         () ->
             Stream.concat(
-                    journal.pending().stream().map(Publication::getAcceptedAt),
+                    journal.pending().stream().map(SaveEntry::getAcceptedAt),
                     journal.unknown().list().stream().map(PendingSnapshot::getAcceptedAt))
                 .mapToLong(accepted -> clock.instant().getEpochSecond() - accepted)
                 .max()
@@ -127,7 +127,7 @@ public final class UploadQueue implements AutoCloseable {
 
   /** Queues the saves that the journal has accepted. */
   public synchronized void wake() {
-    for (Publication entry : journal.pending()) {
+    for (SaveEntry entry : journal.pending()) {
       if (!jobs.containsKey(entry.getNumber())) {
         jobs.put(entry.getNumber(), new UploadJob(entry, jobs.values()));
       }
@@ -172,7 +172,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   private Asset upload(UploadJob job, UploadClaimCheck claims) throws IOException {
-    Publication entry = journal.find(job.accepted.getToken()).orElseThrow();
+    SaveEntry entry = journal.find(job.accepted.getToken()).orElseThrow();
     UploadAttempt upload =
         new UploadAttempt(cluster, assets, journal, entry, journal.files(entry).orElseThrow());
     try {
@@ -199,8 +199,7 @@ public final class UploadQueue implements AutoCloseable {
     }
   }
 
-  private Asset send(
-      UploadJob job, UploadAttempt upload, Publication entry, UploadClaimCheck claims)
+  private Asset send(UploadJob job, UploadAttempt upload, SaveEntry entry, UploadClaimCheck claims)
       throws IOException {
     Optional<Variant> earlier = upload.validPlan();
     Variant plan = earlier.isPresent() ? earlier.get() : pack(upload, entry);
@@ -226,7 +225,7 @@ public final class UploadQueue implements AutoCloseable {
     return job.quotaWaits++ < MAX_QUOTA_WAITS;
   }
 
-  private Variant pack(UploadAttempt upload, Publication entry) throws IOException {
+  private Variant pack(UploadAttempt upload, SaveEntry entry) throws IOException {
     journal.clearPlan(entry);
     Variant plan = PackThreads.inBackground(upload::newPlan);
     journal.setPlan(entry, plan);
@@ -234,7 +233,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** An attempt that began before the release may have taken the lease. */
-  private void releaseLease(PublicationOrBuilder ended) {
+  private void releaseLease(SaveEntryOrBuilder ended) {
     if (ended.getSet().hasLease() && (ended.getLeaseReleased() || ended.getDiscarded())) {
       leases.release(ended.getSet().getLease().getLeaseId(), Map.of());
     }
@@ -341,11 +340,11 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Ends when the save is durable, discarded, or refused once more. */
-  public synchronized CompletableFuture<Asset> outcome(Publication entry) {
+  public synchronized CompletableFuture<Asset> outcome(SaveEntry entry) {
     wake();
     UploadJob job = jobs.get(entry.getNumber());
     if (job == null) {
-      Publication ended = journal.find(entry.getToken()).orElse(entry);
+      SaveEntry ended = journal.find(entry.getToken()).orElse(entry);
       return ended.hasDurable()
           ? CompletableFuture.completedFuture(ended.getDurable())
           : CompletableFuture.failedFuture(discarded(entry));
@@ -356,14 +355,14 @@ public final class UploadQueue implements AutoCloseable {
     return job.outcome.copy();
   }
 
-  public static StatusRuntimeException discarded(Publication entry) {
+  public static StatusRuntimeException discarded(SaveEntry entry) {
     return ErrorReason.SAVE_DISCARDED.error(
         "id: snapshot " + ApiErrors.quoted(entry.getSet().getId()) + " was discarded",
         Map.of("save_id", entry.getSet().getId()));
   }
 
   /** Why a save is not durable yet; empty if nothing has failed. */
-  public synchronized String problem(Publication entry) {
+  public synchronized String problem(SaveEntry entry) {
     UploadJob job = jobs.get(entry.getNumber());
     return job == null
         ? ""
@@ -374,7 +373,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Why the upload of a save needs an operator; empty if it does not. */
-  public synchronized String refusal(Publication entry) {
+  public synchronized String refusal(SaveEntry entry) {
     UploadJob job = jobs.get(entry.getNumber());
     return job != null && job.obstacle != Obstacle.NONE ? job.problem : "";
   }
@@ -388,7 +387,7 @@ public final class UploadQueue implements AutoCloseable {
   }
 
   /** Stops the upload, and deletes the save. Returns false if it has become durable. */
-  public boolean discard(Publication entry) throws IOException {
+  public boolean discard(SaveEntry entry) throws IOException {
     UploadJob job = stopForDiscard(entry);
     if (job != null) {
       try {
@@ -402,10 +401,10 @@ public final class UploadQueue implements AutoCloseable {
         }
       }
     }
-    return journal.find(entry.getToken()).filter(Publication::getDiscarded).isPresent();
+    return journal.find(entry.getToken()).filter(SaveEntry::getDiscarded).isPresent();
   }
 
-  private synchronized @Nullable UploadJob stopForDiscard(Publication entry) throws IOException {
+  private synchronized @Nullable UploadJob stopForDiscard(SaveEntry entry) throws IOException {
     wake();
     UploadJob job = jobs.get(entry.getNumber());
     try {

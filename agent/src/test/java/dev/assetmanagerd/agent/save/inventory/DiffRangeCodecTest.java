@@ -3,7 +3,7 @@ package dev.assetmanagerd.agent.save.inventory;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.storage.file.ByteRangeList;
 import dev.assetmanagerd.storage.file.SparseFiles.Data;
 import java.util.List;
@@ -17,7 +17,7 @@ class DiffRangeCodecTest {
         Diff.newBuilder().addAllRanges(List.of(0L, 4096L, 65536L, 69632L, 73728L, 73730L)).build();
 
     Diff diff =
-        DiffRangeCodec.compact(Publication.newBuilder().putDiffs("memory", pairs).build())
+        DiffRangeCodec.compact(SaveEntry.newBuilder().putDiffs("memory", pairs).build())
             .getDiffsOrThrow("memory");
 
     assertThat(diff.getSerializedSize()).isEqualTo(8);

@@ -6,16 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.agent.v1.DirectoryRecord.Diff;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class JournalCapacityTest {
   private static final int MIB = 1 << 20;
-  private static final Publication SMALL = Publication.getDefaultInstance();
-  private static final Publication FRAGMENTED =
-      Publication.newBuilder()
+  private static final SaveEntry SMALL = SaveEntry.getDefaultInstance();
+  private static final SaveEntry FRAGMENTED =
+      SaveEntry.newBuilder()
           .putDiffs(
               "memory", Diff.newBuilder().setDistances(ByteString.copyFrom(new byte[MIB])).build())
           .build();
@@ -34,7 +34,7 @@ class JournalCapacityTest {
 
   @Test
   void vmThatUsesItsWholeShareDoesNotLowerTheLimitOfTheHost() {
-    List<Publication> pending = new ArrayList<>(nCopies(33, FRAGMENTED));
+    List<SaveEntry> pending = new ArrayList<>(nCopies(33, FRAGMENTED));
     pending.addAll(nCopies(4000, SMALL));
     assertThatCode(() -> capacity.requireRoomOnHost(pending)).doesNotThrowAnyException();
 
@@ -45,7 +45,7 @@ class JournalCapacityTest {
 
   @Test
   void hostHoldsFewerLargeEntriesThanSmallOnes() {
-    Publication large = Publication.newBuilder().setLost("x".repeat(64 << 10)).build();
+    SaveEntry large = SaveEntry.newBuilder().setLost("x".repeat(64 << 10)).build();
 
     assertThatCode(() -> capacity.requireRoomOnHost(nCopies(255, large)))
         .doesNotThrowAnyException();

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.storage.cache.LocalBlob;
@@ -25,7 +25,7 @@ class JournalFilesTest extends JournalFixture {
 
   @Test
   void changeOnAFullDiskUsesTheReserveOrFails() throws IOException {
-    Publication entry = acceptFull(1);
+    SaveEntry entry = acceptFull(1);
     failNextWriteOfTheEntry();
     assertThat(journal.update(entry, next -> next.setLost("overtaken"))).isTrue();
     failNextWriteOfTheEntry();
@@ -69,7 +69,7 @@ class JournalFilesTest extends JournalFixture {
 
   @Test
   void endThatOnlyTheCacheHasRecordedIsCopiedToTheAgentDir() throws IOException {
-    Publication ended = acceptFull(1).toBuilder().setDiscarded(true).build();
+    SaveEntry ended = acceptFull(1).toBuilder().setDiscarded(true).build();
     Path record = Files.createDirectories(temp.resolve("cache/ended")).resolve("s1");
     Files.write(record, ChecksummedFiles.encode(ended));
     restart();
@@ -80,7 +80,7 @@ class JournalFilesTest extends JournalFixture {
 
   @Test
   void secondCopyOfAnEndedEntryIsDeletedIfItCannotBeRenamed() throws IOException {
-    Publication entry = acceptFull(1);
+    SaveEntry entry = acceptFull(1);
     try (LocalBlob held = file(1).hold()) {
       Files.createDirectory(held.path().resolveSibling("disposable"));
       journal.end(entry, ended -> ended.setDiscarded(true));
@@ -91,7 +91,7 @@ class JournalFilesTest extends JournalFixture {
 
   @Test
   void directoryRecordIsFlushedBeforeTheEntryDropsItsCopy() throws IOException {
-    Publication entry = acceptFull(1);
+    SaveEntry entry = acceptFull(1);
     List<Path> flushed = new CopyOnWriteArrayList<>();
     Consumer<Path> watcher = flushed::add;
     DurableFiles.WATCHERS.add(watcher);

@@ -9,7 +9,7 @@ import dev.assetmanagerd.agent.save.inventory.JournalMessages;
 import dev.assetmanagerd.agent.save.inventory.VmDirectoryRecords;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.Scheduler;
 import dev.assetmanagerd.host.files.AssetFiles;
@@ -154,9 +154,9 @@ public abstract class JournalFixture {
   }
 
   /** The snapshot of a moment has "s" and that number as its id and its token. */
-  static Publication.Builder draft(int moment) {
+  static SaveEntry.Builder draft(int moment) {
     String id = "s" + moment;
-    Publication.Builder entry = Publication.newBuilder().setToken(id);
+    SaveEntry.Builder entry = SaveEntry.newBuilder().setToken(id);
     entry.getSetBuilder().setId(id);
     entry.getDirectoryBuilder().setIdentity("vm");
     entry
@@ -179,12 +179,12 @@ public abstract class JournalFixture {
   }
 
   @CanIgnoreReturnValue
-  Publication acceptFull(int moment) throws IOException {
+  SaveEntry acceptFull(int moment) throws IOException {
     return journal.accept(draft(moment).build(), copy(moment, Form.PLAIN));
   }
 
   @CanIgnoreReturnValue
-  Publication acceptDiff(int moment, KnownSet parent) throws IOException {
+  SaveEntry acceptDiff(int moment, KnownSet parent) throws IOException {
     return acceptLinked(
         draft(moment).putDiffs(MEMORY, JournalMessages.diff(List.of(new Data(0, PAGE))).build()),
         copy(moment, Form.DIFF),
@@ -192,7 +192,7 @@ public abstract class JournalFixture {
   }
 
   @CanIgnoreReturnValue
-  Publication acceptLinked(Publication.Builder entry, PendingSaveFiles files, KnownSet parent)
+  SaveEntry acceptLinked(SaveEntry.Builder entry, PendingSaveFiles files, KnownSet parent)
       throws IOException {
     journal.saved().hold(parent, MEMORY).close();
     try (DiffParentFile old = journal.saved().asParent(parent, MEMORY, true).orElseThrow()) {
@@ -201,7 +201,7 @@ public abstract class JournalFixture {
     return journal.accept(entry.setParent(parent).build(), files);
   }
 
-  static void link(DiffParentFile old, Publication.Builder entry, PendingSaveFiles files)
+  static void link(DiffParentFile old, SaveEntry.Builder entry, PendingSaveFiles files)
       throws IOException {
     old.linkInto(files, MEMORY);
     if (!old.packed()) {
@@ -210,7 +210,7 @@ public abstract class JournalFixture {
   }
 
   PendingSaveFile file(int moment) {
-    Publication entry = journal.pending("s" + moment).orElseThrow();
+    SaveEntry entry = journal.pending("s" + moment).orElseThrow();
     return new PendingSaveFile(journal, entry, journal.files(entry).orElseThrow(), MEMORY);
   }
 
@@ -221,7 +221,7 @@ public abstract class JournalFixture {
   }
 
   /** Leaves an entry as older programs wrote it: once, and without checksums. */
-  void restartWithOldEntry(Publication entry) throws IOException {
+  void restartWithOldEntry(SaveEntry entry) throws IOException {
     Files.write(
         temp.resolve("agent/snapshots/" + entry.getToken()),
         ChecksummedFiles.encode(entry.toBuilder().clearChecksums().clearLinked().build()));
@@ -231,9 +231,8 @@ public abstract class JournalFixture {
 
   /** Puts an entry into any state, such as one that only a cluster could bring about. */
   public static void change(
-      SaveJournal journal, Publication entry, Consumer<Publication.Builder> change)
-      throws IOException {
-    Publication.Builder changed = entry.toBuilder();
+      SaveJournal journal, SaveEntry entry, Consumer<SaveEntry.Builder> change) throws IOException {
+    SaveEntry.Builder changed = entry.toBuilder();
     change.accept(changed);
     if (SaveJournal.isPending(changed.build())) {
       journal.update(entry, change);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.storage.cache.LocalBlob;
 import dev.assetmanagerd.storage.file.SparseCrc;
@@ -18,16 +18,16 @@ import org.junit.jupiter.api.Test;
 
 /** Waits, discards and diffs act on what the journal returns, so it must not confuse saves. */
 class JournalLookupTest extends JournalFixture {
-  private Publication acceptOfVm(int moment, String vm) throws IOException {
-    Publication.Builder entry = draft(moment);
+  private SaveEntry acceptOfVm(int moment, String vm) throws IOException {
+    SaveEntry.Builder entry = draft(moment);
     entry.getSetBuilder().getVmBuilder().setName(vm);
     return journal.accept(entry.build(), copy(moment, Form.PLAIN));
   }
 
   @Test
   void saveIsFoundOnlyByItsOwnIdAndVm() throws IOException {
-    Publication web = acceptOfVm(1, "web");
-    Publication db = acceptOfVm(2, "db");
+    SaveEntry web = acceptOfVm(1, "web");
+    SaveEntry db = acceptOfVm(2, "db");
     assertThat(journal.latest("s1")).contains(web);
     assertThat(journal.pendingOf("db")).containsExactly(db);
   }
@@ -57,7 +57,7 @@ class JournalLookupTest extends JournalFixture {
 
   @Test
   void trimKeepsTheParentOfADirectorysNextDiff() throws IOException {
-    Publication.Builder last = draft(1);
+    SaveEntry.Builder last = draft(1);
     last.getDirectoryBuilder().setLast(last.getContent());
     journal.end(
         journal.accept(last.build(), copy(1, Form.PLAIN)),

@@ -9,7 +9,7 @@ import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
 import dev.assetmanagerd.agent.save.pack.PackFiles;
 import dev.assetmanagerd.agent.save.pack.SingleBasePacker;
 import dev.assetmanagerd.agent.v1.KnownSet;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.manifest.Manifests;
 import dev.assetmanagerd.packing.PackThreads;
@@ -62,7 +62,7 @@ class PendingSaveFileTest extends JournalFixture {
   @ParameterizedTest
   @EnumSource(Harm.class)
   void damagedCopyOrDiffIsLost(Harm harm) throws IOException {
-    Publication full = acceptFull(1);
+    SaveEntry full = acceptFull(1);
     acceptDiff(2, durable());
     harm.to(file(1).path(Form.PLAIN));
     harm.to(file(2).path(Form.DIFF));
@@ -183,7 +183,7 @@ class PendingSaveFileTest extends JournalFixture {
   void diffLiesOverAPackThatIsFetchedAgainIfDamaged(Harm harm) throws IOException {
     KnownSet parent = packedParent();
     PendingSaveFiles files = copy(2, Form.DIFF);
-    Publication.Builder entry =
+    SaveEntry.Builder entry =
         draft(2)
             .setParent(parent)
             .putDiffs(MEMORY, JournalMessages.diff(List.of(new Data(0, PAGE))).build());
@@ -193,8 +193,8 @@ class PendingSaveFileTest extends JournalFixture {
           .hasSameBinaryContentAs(temp.resolve("store/pack"));
       link(old, entry, files);
     }
-    Publication accepted = journal.accept(entry.build(), files);
-    journal.update(accepted, Publication.Builder::clearLinked); // as format level 9 wrote it
+    SaveEntry accepted = journal.accept(entry.build(), files);
+    journal.update(accepted, SaveEntry.Builder::clearLinked); // as format level 9 wrote it
     restart();
     assertThat(file(2).files().linked(MEMORY)).isEqualTo(accepted.getLinkedOrThrow(MEMORY));
     assertPacks(2);
@@ -221,9 +221,9 @@ class PendingSaveFileTest extends JournalFixture {
 
   @Test
   void diffOverAnEntryWithoutChecksumsKnowsWhatItsLinkMustContain() throws IOException {
-    Publication full = acceptFull(1);
+    SaveEntry full = acceptFull(1);
     restartWithOldEntry(full);
-    Publication.Builder second =
+    SaveEntry.Builder second =
         draft(2)
             .setParent(full.getContent())
             .putDiffs(MEMORY, JournalMessages.diff(List.of(new Data(0, PAGE))).build());
@@ -288,7 +288,7 @@ class PendingSaveFileTest extends JournalFixture {
   void secondDiffIsReadFromItsLinkOrElseFromItsParent() throws IOException {
     KnownSet parent = acceptDiff(1, durable()).getContent();
     PendingSaveFiles files = copy(2, Form.DIFF);
-    Publication.Builder entry =
+    SaveEntry.Builder entry =
         draft(2)
             .setParent(parent)
             .putDiffs(MEMORY, JournalMessages.diff(List.of(new Data(0, PAGE))).build());

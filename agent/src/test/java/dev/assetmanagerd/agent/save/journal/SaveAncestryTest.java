@@ -3,9 +3,9 @@ package dev.assetmanagerd.agent.save.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.manifest.SnapshotRequestChecks;
+import dev.assetmanagerd.manifest.SaveRequestChecks;
 import dev.assetmanagerd.set.v1.CheckSnapshotResponse;
 import dev.assetmanagerd.set.v1.GetSetResponse;
 import java.io.IOException;
@@ -22,8 +22,8 @@ class SaveAncestryTest extends JournalFixture {
   /**
    * @param parents the moments of its pending ancestors, newest first
    */
-  private Publication accept(int moment, int... parents) throws IOException {
-    Publication.Builder entry = draft(moment);
+  private SaveEntry accept(int moment, int... parents) throws IOException {
+    SaveEntry.Builder entry = draft(moment);
     entry.getSetBuilder().getVmBuilder().setName("vm");
     IntStream.concat(IntStream.of(moment), IntStream.of(parents))
         .forEach(one -> entry.getContentBuilder().addHistory("s" + one).addMarks("s" + one));
@@ -35,16 +35,16 @@ class SaveAncestryTest extends JournalFixture {
     return GetSetResponse.newBuilder().setAsset(Asset.newBuilder().setId(id).setChecksum(checksum));
   }
 
-  private String newest(GetSetResponse.Builder head, Publication... pending) {
+  private String newest(GetSetResponse.Builder head, SaveEntry... pending) {
     return new SaveAncestry(journal)
         .newest(List.of(pending), head.build())
-        .map(Publication::getToken)
+        .map(SaveEntry::getToken)
         .orElse("none");
   }
 
   @Test
   void lastDescendantOfTheHeadWinsOverALaterSibling() throws IOException {
-    Publication[] pending = {accept(1), accept(2, 1), accept(3)};
+    SaveEntry[] pending = {accept(1), accept(2, 1), accept(3)};
 
     assertThat(newest(head("root", ROOT), pending)).isEqualTo("s2");
     assertThat(newest(head("root", "b".repeat(64)), pending)).as("a reused id").isEqualTo("none");
@@ -55,7 +55,7 @@ class SaveAncestryTest extends JournalFixture {
   void parentThatHasJustBeenStoredIsRecognised(boolean nodeNamesTheToken) throws IOException {
     GetSetResponse.Builder head = head(accept(1).getToken(), "b".repeat(64));
     if (nodeNamesTheToken) {
-      head.getSnapshotBuilder().setPublication(SnapshotRequestChecks.markOf("s1"));
+      head.getSnapshotBuilder().setPublication(SaveRequestChecks.markOf("s1"));
     }
 
     assertThat(newest(head, accept(2, 1))).isEqualTo("s2");
@@ -64,8 +64,8 @@ class SaveAncestryTest extends JournalFixture {
 
   @Test
   void storedAncestorIsNamedByItsChecksum() throws IOException {
-    Publication parent = accept(1);
-    Publication child = accept(2, 1);
+    SaveEntry parent = accept(1);
+    SaveEntry child = accept(2, 1);
     journal.update(parent, entry -> entry.getDurableBuilder().setChecksum("sum"));
 
     assertThat(new SaveAncestry(journal).ancestry(child.getContent()))
@@ -75,8 +75,8 @@ class SaveAncestryTest extends JournalFixture {
   @Test
   void childOfALostSaveIsLostUnlessThatWasDamagedOrOfAnotherClaim() throws IOException {
     SaveAncestry lineage = new SaveAncestry(journal);
-    Publication parent = accept(1);
-    Publication child = accept(2, 1);
+    SaveEntry parent = accept(1);
+    SaveEntry child = accept(2, 1);
     journal.update(parent, entry -> entry.setLost("overtaken"));
 
     assertThat(newest(head("root", ROOT), parent, child)).isEqualTo("none");
@@ -93,7 +93,7 @@ class SaveAncestryTest extends JournalFixture {
   @Test
   void conflictOnAPendingParentCountsOnlyFromAClusterWithRevisions() throws IOException {
     SaveAncestry lineage = new SaveAncestry(journal);
-    Publication first = accept(1);
+    SaveEntry first = accept(1);
     var onPending = first.toBuilder().setParent(draft(0).getContent());
     var verdict = CheckSnapshotResponse.newBuilder().setConflict("moved");
 

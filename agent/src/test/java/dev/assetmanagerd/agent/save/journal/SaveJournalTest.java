@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.assetmanagerd.agent.catalog.ChecksummedFiles;
 import dev.assetmanagerd.agent.save.journal.PendingSaveFiles.Form;
-import dev.assetmanagerd.agent.v1.Publication;
+import dev.assetmanagerd.agent.v1.SaveEntry;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.set.v1.PendingSnapshot;
@@ -29,7 +29,7 @@ class SaveJournalTest extends JournalFixture {
   @EnumSource(Harm.class)
   void eitherCopyOfAnEntryRestoresTheOther(Harm harm) throws IOException {
     journal.update(acceptFull(1), next -> next.setLeaseReleased(true));
-    Publication restored = file(1).entry().toBuilder().setRestored(true).build();
+    SaveEntry restored = file(1).entry().toBuilder().setRestored(true).build();
     for (String copy :
         List.of("agent/snapshots/s1", "cache/pending/s1/entry", "agent/snapshots/s1")) {
       harm.to(temp.resolve(copy));
@@ -58,8 +58,8 @@ class SaveJournalTest extends JournalFixture {
 
   @Test
   void endedSnapshotsDoNotComeBackFromFilesThatAPrepareHeld() throws IOException {
-    Publication discarded = acceptFull(1);
-    Publication durable = acceptFull(2);
+    SaveEntry discarded = acceptFull(1);
+    SaveEntry durable = acceptFull(2);
     assertThat(file(1).files().retain() && file(2).files().retain()).isTrue();
     journal.end(discarded, ended -> ended.setDiscarded(true));
     journal.end(durable, ended -> ended.setDurable(Asset.getDefaultInstance()));
@@ -70,7 +70,7 @@ class SaveJournalTest extends JournalFixture {
 
   @Test
   void endedSnapshotDoesNotComeBackWithTheFormerAgentDir() throws IOException {
-    Publication entry = acceptFull(1);
+    SaveEntry entry = acceptFull(1);
     Files.move(temp.resolve("agent"), temp.resolve("away"));
     restart();
     journal.end(entry, ended -> ended.setDurable(Asset.getDefaultInstance()));
@@ -109,7 +109,7 @@ class SaveJournalTest extends JournalFixture {
 
   @Test
   void entriesOfOlderProgramsResumeAndGetTheirSecondCopy() throws IOException {
-    Publication full = acceptFull(1);
+    SaveEntry full = acceptFull(1);
     restartWithOldEntry(acceptDiff(2, full.getContent()));
     restartWithOldEntry(full);
     restartWithEmptyAgentDir();
@@ -130,7 +130,7 @@ class SaveJournalTest extends JournalFixture {
 
   @Test
   void endedEntryCannotChangeAndFreesItsFiles() throws IOException {
-    Publication entry = acceptFull(1);
+    SaveEntry entry = acceptFull(1);
     assertThatThrownBy(() -> journal.begin("other", "s1")).hasMessageContaining("ALREADY_EXISTS");
     journal.end(entry, ended -> ended.setDurable(Asset.getDefaultInstance()));
     assertThat(journal.update(entry, next -> next.setDiscarded(true))).isFalse();
@@ -143,7 +143,7 @@ class SaveJournalTest extends JournalFixture {
 
   @Test
   void trimForgetsOnlyOldEntriesThatNoPendingSaveOrReplayNeeds() throws IOException {
-    Publication parent = acceptFull(1);
+    SaveEntry parent = acceptFull(1);
     acceptDiff(2, parent.getContent());
     journal.end(parent, ended -> ended.setDurable(Asset.getDefaultInstance()));
     for (int number = 3; number <= 2052; number++) {
@@ -160,7 +160,7 @@ class SaveJournalTest extends JournalFixture {
     restart();
     Instant withinTheHour = Instant.ofEpochSecond(3599);
     journal.trim(withinTheHour);
-    assertThat(journal.withKey("key3", withinTheHour)).map(Publication::getToken).contains("s3");
+    assertThat(journal.withKey("key3", withinTheHour)).map(SaveEntry::getToken).contains("s3");
     assertThat(temp.resolve("agent/snapshots/s3")).exists();
 
     journal.trim(withinTheHour.plusSeconds(1));

@@ -182,7 +182,7 @@ final class VmChangeCapture {
 
   /** Returns a VM's summary; empty if ListVms would not show the VM. */
   private Optional<VmSummary> summary(String name) {
-    String head = vms.snapshots().newest(name).orElse("");
+    String head = vms.saves().newest(name).orElse("");
     return vms.live(name)
         .filter(vm -> !head.isEmpty() || vm.getCreatedAt() != 0)
         .map(vm -> summary(vm).setUid(VmRows.uid(name, vm)).setHeadId(head).build());

@@ -2,7 +2,7 @@ package dev.assetmanagerd.registry.table.blob;
 
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.DeletedRecord;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.registry.model.BlobName;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -53,7 +53,7 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
    *
    * @param save empty unless it is a save
    */
-  public record Keeper(String id, SnapshotRecord save) {}
+  public record Keeper(String id, SaveRecord save) {}
 
   public Set<Holder> of(int backend, String location) {
     BlobRows blobs = new BlobRows(sql, formatLevel, clockMillis);
@@ -136,13 +136,13 @@ public record BlobHolders(Sql sql, int formatLevel, long clockMillis) {
         break;
       }
       for (String set : new SetRows(sql, formatLevel).holders(file, limit - before)) {
-        keepers.add(new Keeper(set, saves.find(set).orElse(SnapshotRecord.getDefaultInstance())));
+        keepers.add(new Keeper(set, saves.find(set).orElse(SaveRecord.getDefaultInstance())));
       }
       for (DeletedRecord set : deleted().setsWith(file, limit - keepers.size())) {
         keepers.add(new Keeper(set.getAsset().getId(), set.getSnapshot()));
       }
       if (keepers.size() == before) {
-        keepers.add(new Keeper(file, SnapshotRecord.getDefaultInstance()));
+        keepers.add(new Keeper(file, SaveRecord.getDefaultInstance()));
       }
     }
     return keepers;

@@ -2,7 +2,7 @@ package dev.assetmanagerd.registry.table.blob;
 
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.StorageBackend;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.registry.model.BlobRef;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.ReadContext;
@@ -142,7 +142,7 @@ public final class BlobQueries {
    * Whether a blob has a user that is neither {@linkplain #isSpent spent} nor such a save of a VM.
    * The users of a file are its sets.
    */
-  public boolean isNeeded(String location, Predicate<SnapshotRecord> dispensable) {
+  public boolean isNeeded(String location, Predicate<SaveRecord> dispensable) {
     SaveRows saves = new SaveRows(sql, formatLevel, clockMillis);
     return sql.any(
         FormatFeature.SETS.isIn(formatLevel)

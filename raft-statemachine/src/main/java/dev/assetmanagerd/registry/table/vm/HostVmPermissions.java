@@ -35,15 +35,15 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
   }
 
   /** Whether the id names a save or a file of one. */
-  public boolean isOfSnapshot(String id) {
-    return holds(id, (column, bind) -> ofSnapshot(column));
+  public boolean isOfSave(String id) {
+    return holds(id, (column, bind) -> ofSave(column));
   }
 
   /** Whether an asset at the location is neither a save nor a file of one. */
   public boolean hasImageAt(String location) {
     return context.sql.exists(
         "SELECT 1 FROM assets AS a INDEXED BY assets_by_location WHERE a.location = ? AND NOT "
-            + ofSnapshot("a.id")
+            + ofSave("a.id")
             + " LIMIT 1",
         location);
   }
@@ -58,7 +58,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
 
   @Override
   public String shows(String id, Function<Object, String> bind) {
-    String isNoSave = "NOT " + ofSnapshot(id);
+    String isNoSave = "NOT " + ofSave(id);
     return "(%s OR %s OR %s)".formatted(isNoSave, mayHave(id, bind), mayHaveSetWith(id, bind));
   }
 
@@ -96,7 +96,7 @@ public record HostVmPermissions(ReadContext context, String host) implements Vis
         .formatted(set, showsVm(bind), bind.apply(context.clockMillis()), POINTS);
   }
 
-  static String ofSnapshot(String id) {
+  static String ofSave(String id) {
     return ("(EXISTS (SELECT 1 FROM snapshots AS saved WHERE saved.id = %1$s) OR "
             + "EXISTS (SELECT 1 FROM assets AS part WHERE part.id = %1$s AND part.type = {SNAPSHOT_FILE})"
             + " OR EXISTS (SELECT 1 FROM set_members AS m CROSS JOIN assets AS part ON part.id = m.asset_id WHERE m.set_id = %1$s AND part.type = {SNAPSHOT_FILE}))")

@@ -5,7 +5,7 @@ import com.google.common.primitives.Longs;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.RegisterSetOrBuilder;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.model.VmLocationText;
 import dev.assetmanagerd.registry.model.FormatFeature;
@@ -42,7 +42,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
           "CREATE INDEX snapshots_by_vm ON snapshots (vm, number, id)",
           "CREATE INDEX snapshots_by_expiry ON snapshots (expires_at, id)");
 
-  /** Stores the fields of a {@link SnapshotRecord} that have no column in {@code snapshots}. */
+  /** Stores the fields of a {@link SaveRecord} that have no column in {@code snapshots}. */
   public static final TableDefinition NOTES =
       TableDefinition.table(
           FormatFeature.VMS,
@@ -62,7 +62,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   private static final String KEPT =
       "SELECT id FROM snapshots WHERE vm = ?1 AND expires_at > ?2 ORDER BY number DESC, id DESC";
 
-  public Optional<SnapshotRecord> find(String id) {
+  public Optional<SaveRecord> find(String id) {
     return !FormatFeature.SNAPSHOTS.isIn(formatLevel)
         ? Optional.empty()
         : sql.first(
@@ -84,14 +84,14 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
     return FormatFeature.BLOB_WRITERS.isIn(formatLevel);
   }
 
-  private SnapshotRecord noted(String id) {
+  private SaveRecord noted(String id) {
     return !FormatFeature.VMS.isIn(formatLevel)
-        ? SnapshotRecord.getDefaultInstance()
+        ? SaveRecord.getDefaultInstance()
         : sql.first(
                 "SELECT record FROM snapshot_notes WHERE id = ?",
-                row -> ProtobufColumns.decoded(SnapshotRecord.parser(), row.bytes(1)),
+                row -> ProtobufColumns.decoded(SaveRecord.parser(), row.bytes(1)),
                 id)
-            .orElse(SnapshotRecord.getDefaultInstance());
+            .orElse(SaveRecord.getDefaultInstance());
   }
 
   public VmRows vms() {
@@ -114,7 +114,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
         });
   }
 
-  private void describeVm(String id, SnapshotRecord snapshot, SnapshotDetails.Builder info) {
+  private void describeVm(String id, SaveRecord snapshot, SnapshotDetails.Builder info) {
     VmRecord vm = vms().get(snapshot.getVm());
     info.setUid(snapshot.getUid()).getVmBuilder().setName(snapshot.getVm());
     if (snapshot.getNumber() < vm.getDeletedRevision()) {
@@ -303,7 +303,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
    * too.
    */
   public List<String> replacedBy(RegisterSetOrBuilder command) {
-    SnapshotRecord next = command.getSnapshot();
+    SaveRecord next = command.getSnapshot();
     List<String> kept = command.hasHead() ? List.of() : kept(next.getVm());
     VmRecord vm = command.getClaim() == 0 ? VmRecord.getDefaultInstance() : vms().get(next.getVm());
     int keep = command.getClaim() == 0 ? command.getKeep() : vm.getOptions().getKeep();
@@ -321,7 +321,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   /** Adds a VM's newest save, and returns its number. The caller sets its expiry time. */
-  public long append(String id, SnapshotRecord record, long leastNumber) {
+  public long append(String id, SaveRecord record, long leastNumber) {
     // Using cluster time keeps the order even if all saves are deleted and one is undeleted later.
     long number =
         Longs.max(
@@ -329,7 +329,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
             clockMillis,
             sql.integer(
                 "SELECT coalesce(max(number), 0) + 1 FROM snapshots WHERE vm = ?", record.getVm()));
-    SnapshotRecord.Builder numbered = record.toBuilder().setNumber(number);
+    SaveRecord.Builder numbered = record.toBuilder().setNumber(number);
     if (FormatFeature.RECONCILIATION.isIn(formatLevel) && !record.getVm().isEmpty()) {
       numbered.setOrigin(vms().recoveryRecords().nextVersion(record.getVm()));
     }
@@ -337,7 +337,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
     return number;
   }
 
-  private void insert(String id, SnapshotRecord record) {
+  private void insert(String id, SaveRecord record) {
     sql.updateOne(
         "INSERT INTO snapshots (id, vm, parent, ttl_millis, number, expires_at) VALUES (?, ?, ?, ?, ?, ?)",
         id,
@@ -354,7 +354,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
     putNote(id, record.toBuilder());
   }
 
-  private void putNote(String id, SnapshotRecord.Builder record) {
+  private void putNote(String id, SaveRecord.Builder record) {
     if (FormatFeature.VMS.isIn(formatLevel)) {
       sql.update(
           "INSERT OR REPLACE INTO snapshot_notes VALUES (?, ?)",
@@ -365,19 +365,19 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   }
 
   public void setCheckpoint(String id, String text) {
-    SnapshotRecord.Builder record = noted(id).toBuilder();
+    SaveRecord.Builder record = noted(id).toBuilder();
     record.getNoteBuilder().setCheckpoint(text);
     putNote(id, record);
   }
 
   /** Inserts or replaces a save from a recovery record, without an expiry time. */
-  public void recover(String id, SnapshotRecord record) {
+  public void recover(String id, SaveRecord record) {
     sql.update("DELETE FROM snapshots WHERE id = ?", id);
     insert(id, record);
   }
 
   /** Adds an undeleted save. It is detached from its VM if the name now belongs to another VM. */
-  public void restore(String id, SnapshotRecord record) {
+  public void restore(String id, SaveRecord record) {
     String name = record.getVm();
     VmRecord vm = vms().get(name);
     boolean ofEarlierVm =
@@ -419,7 +419,7 @@ public record SaveRows(Sql sql, int formatLevel, long clockMillis) {
   public void applyTtl(String vm) {
     newest(vm)
         .flatMap(this::find)
-        .map(SnapshotRecord::getTtlMillis)
+        .map(SaveRecord::getTtlMillis)
         .ifPresent(ttl ->
             keepUntil(vm, ttl > 0 ? LongMath.saturatedAdd(clockMillis, ttl) : Long.MAX_VALUE));
   }

@@ -51,7 +51,7 @@ public record ScopeVisibility(ReadContext context, AccessScope scope, boolean am
         && asset.getType() != AssetType.ASSET_TYPE_SNAPSHOT_FILE
         && (scope.isIn(asset.getLabelsMap()) || !ImportArchives.isArchive(asset))
         && (asset.getType() != AssetType.ASSET_TYPE_SET
-            || (!new HostVmPermissions(context, "").isOfSnapshot(asset.getId())
+            || (!new HostVmPermissions(context, "").isOfSave(asset.getId())
                 && (scope.isIn(asset.getLabelsMap())
                     || !exists(asset.getId(), this::foreignMembers))));
   }
@@ -66,9 +66,7 @@ public record ScopeVisibility(ReadContext context, AccessScope scope, boolean am
   private String readableSetsWith(String file, Function<Object, String> bind) {
     return "SELECT 1 FROM set_members AS holder WHERE holder.asset_id = %s AND NOT %s AND %s"
         .formatted(
-            file,
-            HostVmPermissions.ofSnapshot("holder.set_id"),
-            isOwnOrShared("holder.set_id", bind));
+            file, HostVmPermissions.ofSave("holder.set_id"), isOwnOrShared("holder.set_id", bind));
   }
 
   private boolean exists(String id, BiFunction<String, Function<Object, String>, String> query) {
@@ -101,7 +99,7 @@ public record ScopeVisibility(ReadContext context, AccessScope scope, boolean am
         .formatted(
             all || amongOwn ? "TRUE" : isOwnOrShared(id, bind),
             id,
-            HostVmPermissions.ofSnapshot(id),
+            HostVmPermissions.ofSave(id),
             all ? "TRUE" : "EXISTS (" + readableSetsWith(id, bind) + ")");
   }
 

@@ -6,7 +6,7 @@ import com.google.common.io.Files;
 import com.google.common.math.LongMath;
 import dev.assetmanagerd.log.v1.ClaimResult;
 import dev.assetmanagerd.log.v1.ForceRelease;
-import dev.assetmanagerd.log.v1.SnapshotRecord;
+import dev.assetmanagerd.log.v1.SaveRecord;
 import dev.assetmanagerd.log.v1.StoreOwner;
 import dev.assetmanagerd.log.v1.VmRecord;
 import dev.assetmanagerd.log.v1.VmRecordOrBuilder;
@@ -78,7 +78,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
 
   private static final int MAX_ENDED_CLAIMS = 32;
 
-  public SaveRows snapshots() {
+  public SaveRows saves() {
     return new SaveRows(sql, formatLevel, clockMillis);
   }
 
@@ -115,7 +115,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     }
     VmRecord.Builder vm = stored.toBuilder();
     if (!vm.hasOptions()) {
-      fillFromSnapshots(name, vm);
+      fillFromSaves(name, vm);
     }
     if (hasExpired) {
       markDeleted(vm);
@@ -123,14 +123,14 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     return vm.build();
   }
 
-  private void fillFromSnapshots(String name, VmRecord.Builder vm) {
-    VmOptions.Builder options = vm.getOptionsBuilder().setKeep(snapshots().kept(name).size());
+  private void fillFromSaves(String name, VmRecord.Builder vm) {
+    VmOptions.Builder options = vm.getOptionsBuilder().setKeep(saves().kept(name).size());
     sql.each(
         "SELECT key, value FROM vm_labels WHERE name = ?",
         row -> options.putLabels(row.text(1), row.text(2)),
         name);
-    for (String id : Lists.reverse(snapshots().of(name))) {
-      SnapshotRecord snapshot = snapshots().find(id).orElseThrow();
+    for (String id : Lists.reverse(saves().of(name))) {
+      SaveRecord snapshot = saves().find(id).orElseThrow();
       options.setTtlSeconds(snapshot.getTtlMillis() / 1000);
       vm.setRevision(snapshot.getNumber());
       if (vm.getCreatedAt() == 0) {
@@ -461,7 +461,7 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
     long ttl =
         vm.hasOwner() ? 0 : LongMath.saturatedMultiply(vm.getOptions().getTtlSeconds(), 1000);
     long end = ttl > 0 ? LongMath.saturatedAdd(clockMillis, ttl) : Long.MAX_VALUE;
-    snapshots().keepUntil(name, end);
+    saves().keepUntil(name, end);
     put(name, vm.setEndsAt(end));
   }
 
