@@ -722,6 +722,9 @@
     <profile>
       <!-- The formatter's check, compiler warnings, Error Prone and NullAway. -->
       <id>lint</id>
+      <modules>
+        <module>cluster-tests/benchmarks</module>
+      </modules>
       <build>
         <pluginManagement>
           <plugins>
@@ -783,6 +786,12 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <id>benchmarks</id>
+      <modules>
+        <module>cluster-tests/benchmarks</module>
+      </modules>
     </profile>
     <profile>
       <id>coverage</id>

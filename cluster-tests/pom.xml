@@ -144,7 +144,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
-            <!-- What the bench script runs with. -->
+            <!-- What the scripts bench, builderd and chaos run with. -->
             <id>class-path</id>
             <phase>package</phase>
             <goals>

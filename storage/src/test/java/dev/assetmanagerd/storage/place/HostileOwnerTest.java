@@ -3,6 +3,7 @@ package dev.assetmanagerd.storage.place;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.management.ThreadMXBean;
@@ -19,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -146,7 +148,10 @@ class HostileOwnerTest {
     place(Reflink.UNSUPPORTED, new PlacementItem(blob, "a", PlacementMode.COPY));
     place(Reflink.UNSUPPORTED, new PlacementItem(blob, "a", PlacementMode.COPY));
 
-    assertThat(heldUnder(jails)).isEmpty();
+    // Staging directories are closed in the background.
+    await()
+        .ignoreException(NoSuchFileException.class)
+        .untilAsserted(() -> assertThat(heldUnder(jails)).isEmpty());
   }
 
   @Test

@@ -7,6 +7,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.Node;
+import dev.assetmanagerd.clustertests.SelfSignedTls;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.network.Host;
 import dev.assetmanagerd.testsupport.S3Server;

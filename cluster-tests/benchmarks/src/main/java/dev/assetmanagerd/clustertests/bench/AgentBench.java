@@ -7,6 +7,7 @@ import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
 import dev.assetmanagerd.clustertests.ProcessMemory;
+import dev.assetmanagerd.clustertests.SelfSignedTls;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.bench.TimedStarts.Wait;
 import dev.assetmanagerd.clustertests.client.SampleAssets;

@@ -1,6 +1,6 @@
-package dev.assetmanagerd.clustertests.bench;
+package dev.assetmanagerd.clustertests;
 
-import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.network.Shell;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.handler.ssl.JdkSslContext;
@@ -34,11 +34,9 @@ public final class SelfSignedTls implements Encryption {
     trusted = directory.resolve("trusted.pem").toFile();
     certificate = directory.resolve(name + ".pem").toFile();
     key = directory.resolve(name + ".key").toFile();
-    var _ =
-        MeasuredCommand.ofLine(
-            "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,DNS:relay.test,URI:%s"
-                .formatted(name, certificate, key, DOMAIN + name),
-            directory);
+    Shell.run(
+        "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out %s -keyout %s -addext subjectAltName=IP:127.0.0.1,DNS:relay.test,URI:%s"
+            .formatted(name, certificate, key, DOMAIN + name));
     Files.write(
         trusted.toPath(),
         Files.readAllBytes(certificate.toPath()),
@@ -52,15 +50,15 @@ public final class SelfSignedTls implements Encryption {
     return SslContextBuilder.forClient().keyManager(certificate, key).trustManager(trusted);
   }
 
-  SocketFactory sockets() {
+  public SocketFactory sockets() {
     return http.context().getSocketFactory();
   }
 
-  String commandOptions() {
+  public String commandOptions() {
     return " --tls-ca %s --tls-cert %s --tls-key %s".formatted(trusted, certificate, key);
   }
 
-  String curlOptions() {
+  public String curlOptions() {
     return "--cacert %s --cert %s --key %s".formatted(trusted, certificate, key);
   }
 

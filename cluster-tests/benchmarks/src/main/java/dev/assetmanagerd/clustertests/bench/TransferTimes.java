@@ -5,6 +5,7 @@ import com.google.common.collect.ListMultimap;
 import dev.assetmanagerd.clustertests.ChildProcess;
 import dev.assetmanagerd.clustertests.ClusterOptions;
 import dev.assetmanagerd.clustertests.Encryption;
+import dev.assetmanagerd.clustertests.SelfSignedTls;
 import dev.assetmanagerd.clustertests.TestCluster;
 import dev.assetmanagerd.clustertests.client.RandomContent;
 import dev.assetmanagerd.storage.file.SparseFiles;
