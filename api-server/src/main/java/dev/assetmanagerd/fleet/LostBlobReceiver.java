@@ -95,7 +95,7 @@ public final class LostBlobReceiver {
     if (FilesRegisteredByPath.isPath(asset.getLocation())) {
       FilesRegisteredByPath.restore(store, bytes.path(), asset);
     } else {
-      intake.publisher().once(intake.publisher().spooled(bytes, secret)).put(asset.getLocation());
+      intake.placement().put(intake.placement().contentOf(bytes, secret), asset.getLocation());
     }
     NoteBlobs.Builder found = NoteBlobs.newBuilder();
     sharingBlob(asset).forEach(other -> found.addFoundAssetIds(other.getId()));

@@ -36,8 +36,10 @@ import dev.assetmanagerd.settings.LeaseLimits;
 import dev.assetmanagerd.storage.blob.Sha256;
 import dev.assetmanagerd.storage.blob.SpooledFile;
 import dev.assetmanagerd.storage.blob.UploadSpool;
+import dev.assetmanagerd.transfer.BlobContent;
+import dev.assetmanagerd.transfer.BlobPlacement;
+import dev.assetmanagerd.transfer.PackUploads;
 import dev.assetmanagerd.transfer.QuotaReservation;
-import dev.assetmanagerd.transfer.SetBlobWriter;
 import dev.assetmanagerd.transfer.UploadCommitter;
 import dev.assetmanagerd.transfer.Uploads;
 import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
@@ -61,8 +63,7 @@ final class SetRegistration implements AutoCloseable {
   record Shared(
       RegistryAccess registry,
       Uploads uploads,
-      UploadCommitter publisher,
-      SetBlobWriter blobs,
+      BlobPlacement placement, UploadCommitter committer, PackUploads packs,
       AssetFiles files,
       AssetSettings settings,
       LeaseLimits leases,
@@ -77,7 +78,7 @@ final class SetRegistration implements AutoCloseable {
   private final List<ResolvedSetRequest.NewBlob> expected;
   private QuotaReservation quota = QuotaReservation.UNLIMITED;
 
-  private final Map<Asset, UploadCommitter.Content> uploaded = new LinkedHashMap<>();
+  private final Map<Asset, BlobContent> uploaded = new LinkedHashMap<>();
 
   /** The reservations of the packs that a host has put into the bucket, and of the manifest. */
   private List<String> reservationIds = List.of();
@@ -129,7 +130,7 @@ final class SetRegistration implements AutoCloseable {
     if (plan.snapshot()
         && node.registry()
             .<Boolean>readLocal(view -> view.asset(plan.wanted().getId()).isEmpty())) {
-      Asset member = node.blobs().findLost(plan.members().keySet()).orElse(null);
+      Asset member = node.packs().findLost(plan.members().keySet()).orElse(null);
       if (member != null) {
         node.files().suspect(member);
         throw ErrorReason.BASE_UNREADABLE.addTo(
@@ -169,7 +170,7 @@ final class SetRegistration implements AutoCloseable {
    * @param baseChecksum tells hosts where they may find most of its blocks; may be empty
    */
   void add(SpooledFile bytes, String baseChecksum) throws IOException {
-    UploadCommitter.Content content = node.publisher().spooled(bytes, plan.snapshot());
+    BlobContent content = node.placement().contentOf(bytes, plan.snapshot());
     if (!plan.snapshot()) { // a guest may write anything to its disks
       Optional<String> problem = content.inspect().truncation(content.sizeBytes());
       if (problem.isPresent()) {
@@ -177,10 +178,10 @@ final class SetRegistration implements AutoCloseable {
             SetMembers.field(nextBlob().orElseThrow().file()) + ": " + problem.get());
       }
     }
-    add(node.publisher().once(content), baseChecksum);
+    add(content, baseChecksum);
   }
 
-  private void add(UploadCommitter.Content bytes, String baseChecksum) {
+  private void add(BlobContent bytes, String baseChecksum) {
     Asset file =
         withBytes(bytes.sizeBytes(), bytes.digest().hex())
             .setId(node.ids().get())
@@ -205,7 +206,7 @@ final class SetRegistration implements AutoCloseable {
       if (!Sha256.isDigest(checksum)) {
         throw ApiErrors.invalid("checksums", checksum, "needs 64 hexadecimal digits in lower case");
       }
-      add(node.blobs().inBucket(new Sha256(checksum), nextBlob().orElseThrow().sizeBytes()), "");
+      add(node.packs().inBucket(new Sha256(checksum), nextBlob().orElseThrow().sizeBytes()), "");
     }
     reservationIds = stored.getReservationIdsList();
   }
@@ -223,7 +224,7 @@ final class SetRegistration implements AutoCloseable {
     addStored(StoredPacks.newBuilder().addAllChecksums(checksums).build());
     ByteString json = Manifests.write(complete());
     SignSnapshotResponse signed =
-        node.blobs()
+        node.packs()
             .sign(
                 scope,
                 request.getVm().getName(),
@@ -280,57 +281,46 @@ final class SetRegistration implements AutoCloseable {
   private Outcome register(RegisterSet planned, Manifest manifest, Deadline deadline)
       throws IOException {
     ByteString json = Manifests.write(manifest);
-    UploadCommitter publisher = node.publisher();
+    
     try (UploadSpool spool = node.uploads().openSpool()) {
       spool.write(json.asReadOnlyByteBuffer());
       SpooledFile bytes = spool.finish();
       Asset set = withBytes(bytes.sizeBytes(), bytes.digest().hex()).build();
       List<ByteString> signatures = request.getSignaturesList();
       plan.requireSigned(set, manifest, uploaded.keySet());
-      publisher.checkId(set, deadline);
-      List<SetBlobWriter.Part> parts = new ArrayList<>();
-      uploaded.forEach(
-          (file, content) -> parts.add(new SetBlobWriter.Part(file, List.of(), content)));
-      parts.add(new SetBlobWriter.Part(set, signatures, publisher.spooled(bytes)));
-      return publisher.retry(
-          deadline,
-          () -> {
-            List<RegisterAsset.Builder> put = put(parts);
-            RegisterSet.Builder command = planned.toBuilder();
-            put.subList(0, uploaded.size()).forEach(command::addFiles);
-            if (Manifests.files(manifest).stream().anyMatch(Manifests::isLayered)) {
-              command
-                  .setFilesShareLabels(true)
-                  .getFilesBuilderList()
-                  .forEach(file -> file.getAssetBuilder().clearLabels());
-            }
-            command.setSet(
-                put.get(uploaded.size())
-                    .setQuotaReservationId(quota.id())
-                    .setBuilt(
-                        Built.newBuilder().setMetadata(json).setChannel(request.getChannel())));
-            UnaryResponses.checkAwaited();
-            return publisher.register(scope, Command.newBuilder().setRegisterSet(command), quota);
-          });
+      node.committer().checkId(set, deadline);
+      List<UploadCommitter.Blob> blobs = new ArrayList<>();
+      uploaded.forEach((file, content) -> blobs.add(new UploadCommitter.Blob(file, List.of(), content)));
+      blobs.add(new UploadCommitter.Blob(set, signatures, node.placement().contentOf(bytes)));
+      Optional<UploadCommitter.Packs> packs =
+          hasOnlyPacks() ? Optional.of(new UploadCommitter.Packs(request.getVm().getName(), reservationIds)) : Optional.empty();
+      return node.committer().commit(scope, deadline, quota,
+          new UploadCommitter.Blobs(blobs, packs, this::refuseIfErased),
+          stored -> makeCommand(planned, manifest, json, stored));
     }
-  }
-
-  private List<RegisterAsset.Builder> put(List<SetBlobWriter.Part> parts) throws IOException {
-    if (hasOnlyPacks()) {
-      List<String> ids = reservationIds;
-      reservationIds = List.of(); // a retry needs new ones
-      return node.blobs().put(scope, request.getVm().getName(), parts, ids, this::refuseIfErased);
-    }
-    refuseIfErased();
-    List<RegisterAsset.Builder> put = new ArrayList<>();
-    for (SetBlobWriter.Part part : parts) {
-      put.add(node.publisher().put(scope, part.asset(), part.signatures(), part.bytes()));
-    }
-    return put;
   }
 
   /**
-   * An erasure deletes only the blobs that were reserved before it. The registry would reject a
+   * Returns the command that registers the set, unless the caller has given up.
+   *
+   * @param stored the registrations of the new files, and last that of the manifest
+   */
+  private Command.Builder makeCommand(RegisterSet planned, Manifest manifest, ByteString json, List<RegisterAsset.Builder> stored) {
+    RegisterSet.Builder command = planned.toBuilder();
+    stored.subList(0, uploaded.size()).forEach(command::addFiles);
+    if (Manifests.files(manifest).stream().anyMatch(Manifests::isLayered)) {
+      command.setFilesShareLabels(true).getFilesBuilderList().forEach(file -> file.getAssetBuilder().clearLabels());
+    }
+    command.setSet(
+        stored.getLast()
+            .setQuotaReservationId(quota.id())
+            .setBuilt(Built.newBuilder().setMetadata(json).setChannel(request.getChannel())));
+    UnaryResponses.checkAwaited();
+    return Command.newBuilder().setRegisterSet(command);
+  }
+
+  /**
+   * Throws if the VM has been erased. An erasure deletes only the blobs that were reserved before it. The registry would reject a
    * later save of that VM too, but its bytes would already be in the store.
    */
   private void refuseIfErased() {

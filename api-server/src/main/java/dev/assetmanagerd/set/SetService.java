@@ -35,7 +35,7 @@ import dev.assetmanagerd.set.v1.SignSnapshotResponse;
 import dev.assetmanagerd.set.v1.UploadSetRequest;
 import dev.assetmanagerd.settings.LeaseLimits;
 import dev.assetmanagerd.store.StoreOwnership;
-import dev.assetmanagerd.transfer.SetBlobWriter;
+import dev.assetmanagerd.transfer.PackUploads;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.transfer.UploadChunks;
 import dev.assetmanagerd.vm.recovery.RecoveryRecordWriter;
@@ -61,7 +61,7 @@ public record SetService(
   public static SetService of(
       RegistryAccess registry,
       TransferModule.Intake intake,
-      SetBlobWriter blobs,
+      PackUploads packs,
       AssetSettings assets,
       LeaseLimits leases,
       SignatureCheck signatures,
@@ -73,8 +73,7 @@ public record SetService(
         new SetRegistration.Shared(
             registry,
             intake.uploads(),
-            intake.publisher(),
-            blobs,
+            intake.placement(), intake.committer(), packs,
             intake.chunks().files(),
             assets,
             leases,

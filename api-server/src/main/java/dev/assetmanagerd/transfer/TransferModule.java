@@ -34,10 +34,12 @@ import java.time.Clock;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.function.Function;
 
 /** Puts together the uploads, downloads and quotas of one node. Thread-safe. */
 public final class TransferModule implements AutoCloseable {
   private static final int MAX_DOWNLOADS = 64;
+  private static final int PACK_THREADS = 64;
 
   /** Threads beyond one for each upload, whose write may hang. */
   private static final int SPOOL_HASHERS = 2;
@@ -48,7 +50,11 @@ public final class TransferModule implements AutoCloseable {
   private final ExecutorService completing;
   private final UploadChunks.Shared chunks;
   private final TransferByteCounts downloaded = new TransferByteCounts();
-  private final UploadCommitter publisher;
+  private final ExecutorService packThreads;
+  private final BlobPlacement placement;
+  private final UploadCommitter committer;
+  private final Function<PackTransferPresigner, PackUploads> packs;
+  private final UploadCall.Shared singleAssets;
   private final Uploads uploads;
   private final UploadSpools spools;
   private final ResumableUploadStreams writes;
@@ -83,29 +89,16 @@ public final class TransferModule implements AutoCloseable {
         Threads.pool("asset-part-%d", limits.maxRunning() + ParallelRequests.MAX_EXTRA);
     this.downloadThreads = Threads.pool("asset-download-%d", MAX_DOWNLOADS);
     this.completing = Threads.unqueued("asset-complete-%d", limits.maxRunning());
-    this.publisher =
-        new UploadCommitter(
-            registry,
-            blobs,
-            new UploadCaching(files.cache(), assets),
-            signatures,
-            assets,
-            limits.reservation(),
-            failPoints);
+    this.packThreads = Threads.pool("set-blob-%d", PACK_THREADS);
+    var reservations = new BlobReservations(registry, limits.reservation());
+    this.placement = new BlobPlacement(blobs, assets, new UploadCaching(files.cache(), assets));
+    this.committer = new UploadCommitter(registry, reservations, placement, assets, packThreads, failPoints);
+    this.packs = direct -> new PackUploads(registry, reservations, placement, blobs, assets, direct, packThreads);
+    var registration = new UploadRegistration(registry, committer, signatures, assets);
     Ulids ids = new Ulids(new SecureRandom());
     QuotaReservations quotas = new QuotaReservations(registry, jobs, ids, clock);
-    this.uploads =
-        new Uploads(
-            assets,
-            limits,
-            nodeId,
-            blobs,
-            publisher,
-            quotas,
-            signatures,
-            results,
-            spoolWriters,
-            jobs);
+    this.uploads = new Uploads(assets, limits, nodeId, blobs, quotas, spoolWriters, jobs);
+    this.singleAssets = new UploadCall.Shared(uploads, registration, placement, results);
     ResumableUploads openUploads =
         new ResumableUploads(registry, assets, settings, quotas, signatures);
     this.spools = new UploadSpools(blobs, assets, nodeId, spoolWriters, jobs);
@@ -125,13 +118,13 @@ public final class TransferModule implements AutoCloseable {
             assets.fetchTimeout());
     UploadCompletion completion =
         new UploadCompletion(
-            registry, assets, settings, openUploads, publisher, spools, reads, failPoints);
+            registry, assets, settings, openUploads, registration, placement, spools, reads, failPoints);
     var bases = new UploadBaseSearch(registry, files, indexes, assets.fetchTimeout());
 
     RpcTable rpcs = node.rpcs();
     rpcs.receiving(
         AssetManagerServiceGrpc.getUploadAssetMethod(),
-        response -> uploads.start(response, new UploadChunks(chunks, CallScope.current())));
+        response -> uploads.start(response, () -> new UploadCall(singleAssets, CallScope.current(), new UploadChunks(chunks, CallScope.current()))));
     rpcs.observed(
         TransferServiceGrpc.getDownloadAssetMethod(),
         (request, response) -> downloads.start(CallScope.current(), request, response));
@@ -170,10 +163,14 @@ public final class TransferModule implements AutoCloseable {
    * @param threads wait for the store; may refuse a call
    */
   public record Intake(
-      Uploads uploads, UploadChunks.Shared chunks, UploadCommitter publisher, Executor threads) {}
+      Uploads uploads, UploadChunks.Shared chunks, BlobPlacement placement, UploadCommitter committer, Executor threads) {}
 
   public Intake intake() {
-    return new Intake(uploads, chunks, publisher, completing);
+    return new Intake(uploads, chunks, placement, committer, completing);
+  }
+
+  public PackUploads createPackUploads(PackTransferPresigner direct) {
+    return packs.apply(direct);
   }
 
   private void registerMetrics(Meters meters) {
@@ -190,7 +187,7 @@ public final class TransferModule implements AutoCloseable {
 
   /** Stores bytes that this node has fetched or made, as if a client had uploaded them. Blocks. */
   public Asset receive(CallScope scope, UploadAssetMetadata metadata, InputStream bytes) {
-    return new UploadCall(uploads, scope, UploadChunks.ofLeader(chunks, scope))
+    return new UploadCall(singleAssets, scope, UploadChunks.ofLeader(chunks, scope))
         .receive(metadata, bytes);
   }
 
@@ -212,6 +209,7 @@ public final class TransferModule implements AutoCloseable {
     spools.close();
     Threads.stop(downloadThreads);
     Threads.stop(completing);
+    Threads.stop(packThreads);
     Threads.stop(partThreads);
     Threads.stop(spoolWriters);
   }

@@ -1,10 +1,15 @@
 package dev.assetmanagerd.transfer;
 
+import com.google.common.collect.Streams;
+import com.google.protobuf.BytesValue;
+import com.google.protobuf.Message;
+import com.google.protobuf.StringValue;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
 import dev.assetmanagerd.api.v1.UploadAssetResponse;
+import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.build.BuilderdUploads;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.ApiErrors;
@@ -20,14 +25,18 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An upload in one stream: first its metadata, then its bytes, which go to a spool file. Nothing is
- * published before everything that the client announced is checked. A failed upload leaves no file.
+ * stored before everything that the client announced is checked. A failed upload leaves no file.
  */
 final class UploadCall implements InboundStream.Handler<UploadAssetRequest, UploadAssetResponse> {
-  private final Uploads uploads;
+  /** What all such uploads of a node share. */
+  record Shared(Uploads uploads, UploadRegistration registration, BlobPlacement placement, BuilderdUploads results) {}
+
+  private final Shared node;
   private final CallScope scope;
   private final UploadChunks chunks;
   private @Nullable Asset wanted;
@@ -36,9 +45,9 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
   private Optional<BuilderdUploads.Upload> result = Optional.empty();
   private QuotaReservation quotaReservation = QuotaReservation.UNLIMITED;
 
-  UploadCall(Uploads uploads, CallScope scope, UploadChunks chunks) {
+  UploadCall(Shared node, CallScope scope, UploadChunks chunks) {
     this.chunks = chunks;
-    this.uploads = uploads;
+    this.node = node;
     this.scope = scope;
   }
 
@@ -76,11 +85,11 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     if (wanted != null) {
       throw ApiErrors.invalid("metadata", "came twice; only the first message may have it");
     }
-    result = uploads.asResult(metadata);
-    wanted = uploads.validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
+    result = node.results().begin(metadata);
+    wanted = node.registration().validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
     described = metadata;
-    quotaReservation = uploads.openReservation(scope, wanted);
-    spool = uploads.openSpool();
+    quotaReservation = node.uploads().openReservation(scope, wanted);
+    spool = node.uploads().openSpool();
     if (!scope.expectedChecksum().isEmpty()) {
       spool.expect(new Sha256(scope.expectedChecksum()), wanted.getSizeBytes());
     }
@@ -126,9 +135,20 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
             ? "no digest, because the stream is too short"
             : bytes.sparseDigest());
     result.map(BuilderdUploads.Upload::metadata).ifPresent(scope::registersWith);
-    Asset asset = uploads.publish(scope, wanted, described, bytes, quotaReservation);
+    BlobContent content = node.placement().contentOf(bytes);
+    scope.asksFor(identify(UploadRegistration.complete(wanted, content)));
+    Asset asset = node.registration().register(scope, wanted, described, content, "", quotaReservation);
     result.ifPresent(BuilderdUploads.Upload::stored);
     return UploadAssetResponse.newBuilder().setAsset(asset).build();
+  }
+
+  /** Returns what a repeated call with the same idempotency key must ask for again. */
+  private Message[] identify(Asset complete) {
+    return Streams.<Message>concat(
+            Stream.of(complete),
+            AssetRequestChecks.signatures(described).stream().map(BytesValue::of),
+            Stream.of(described.getChannel()).filter(channel -> !channel.isEmpty()).map(StringValue::of))
+        .toArray(Message[]::new);
   }
 
   @Override

@@ -56,7 +56,8 @@ final class UploadCompletion {
   private final AssetSettings assets;
   private final TransferSettings settings;
   private final ResumableUploads uploads;
-  private final UploadCommitter publisher;
+  private final UploadRegistration registration;
+  private final BlobPlacement placement;
   private final UploadSpools spools;
   private final CancellableBlobReads reads;
   private final FailPoints failPoints;
@@ -69,7 +70,7 @@ final class UploadCompletion {
       AssetSettings assets,
       TransferSettings settings,
       ResumableUploads uploads,
-      UploadCommitter publisher,
+      UploadRegistration registration, BlobPlacement placement,
       UploadSpools spools,
       CancellableBlobReads reads,
       FailPoints failPoints) {
@@ -77,7 +78,8 @@ final class UploadCompletion {
     this.assets = assets;
     this.settings = settings;
     this.uploads = uploads;
-    this.publisher = publisher;
+    this.registration = registration;
+    this.placement = placement;
     this.spools = spools;
     this.reads = reads;
     this.failPoints = failPoints;
@@ -169,7 +171,7 @@ final class UploadCompletion {
       Optional<SpooledFile> whole =
           copy.finish().filter(file -> file.digest().hex().equals(checksum));
       if (whole.isPresent()) {
-        return publisher.publish(scope, wanted(upload), publisher.spooled(whole.get()), upload);
+        return register(scope, wanted(upload), placement.contentOf(whole.get()), upload);
       }
     }
     Deadline deadline = readingDeadline();
@@ -180,7 +182,7 @@ final class UploadCompletion {
         SpooledFile bytes = spool.finish();
         String stored = bytes.digest().hex();
         if (stored.equals(checksum)) {
-          return publisher.publish(scope, wanted(upload), publisher.spooled(bytes), upload);
+          return register(scope, wanted(upload), placement.contentOf(bytes), upload);
         }
         // Without a digest of what arrived, only a second reading tells wrong bytes from a wrong
         // reading.
@@ -252,7 +254,7 @@ final class UploadCompletion {
     Sha256 digest = new Sha256(upload.getChecksum());
     try (DirectUploads.Taken taken =
         verified(direct, upload.getId(), stat.get(), announced, digest)) {
-      return publisher.publish(
+      return register(
           scope,
           wanted(upload).toBuilder().setSizeBytes(announced).build(),
           new Stored(taken, digest),
@@ -327,6 +329,10 @@ final class UploadCompletion {
     return new Sha256(digest.finish().sha256());
   }
 
+  private Asset register(CallScope scope, Asset wanted, BlobContent bytes, UploadState upload) throws IOException {
+    return registration.register(scope, wanted, ResumableUploads.metadata(upload), bytes, upload.getId(), QuotaReservation.UNLIMITED);
+  }
+
   private static RuntimeException otherBytes(String announced, String found) {
     return ErrorReason.CHECKSUM_MISMATCH.addTo(
         ApiErrors.invalid(
@@ -335,7 +341,7 @@ final class UploadCompletion {
 
   /** Verified bytes that the client has uploaded directly to the store. */
   private record Stored(DirectUploads.Taken taken, Sha256 digest)
-      implements UploadCommitter.Content {
+      implements BlobContent {
     @Override
     public long sizeBytes() {
       return taken.stat().sizeBytes();

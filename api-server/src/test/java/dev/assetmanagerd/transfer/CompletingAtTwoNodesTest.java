@@ -130,20 +130,17 @@ class CompletingAtTwoNodesTest {
     Clock clock = Clock.systemUTC();
     QuotaReservations quotas =
         new QuotaReservations(registry, jobs, new Ulids(new SecureRandom()), clock);
+    var placement = new BlobPlacement(first.blobs, assets, image -> {});
+    var reservations = new BlobReservations(registry, Duration.ofMinutes(1));
+    var committer = new UploadCommitter(registry, reservations, placement, assets, jobs, FailPoints.off());
     return new UploadCompletion(
         registry,
         assets,
         settings,
         new ResumableUploads(registry, assets, settings, quotas, SignatureCheck.none()),
-        new UploadCommitter(
-            registry,
-            first.blobs,
-            image -> {},
-            SignatureCheck.none(),
-            assets,
-            Duration.ofMinutes(1),
-            FailPoints.off()),
-        new UploadSpools(first.blobs, assets, "n2", jobs, jobs),
+        new UploadRegistration(registry, committer, SignatureCheck.none(), assets),
+ placement,
+new UploadSpools(first.blobs, assets, "n2", jobs, jobs),
         new CancellableBlobReads(jobs),
         FailPoints.off());
   }

@@ -14,7 +14,6 @@ import dev.assetmanagerd.garbage.GarbageFeature;
 import dev.assetmanagerd.set.SetService;
 import dev.assetmanagerd.storage.blob.BlobStore;
 import dev.assetmanagerd.transfer.PackTransferPresigner;
-import dev.assetmanagerd.transfer.SetBlobWriter;
 import dev.assetmanagerd.transfer.TransferModule;
 import dev.assetmanagerd.vm.OwnerService;
 import dev.assetmanagerd.vm.VmEraser;
@@ -46,19 +45,11 @@ record VmFeature(PackTransferPresigner direct) {
     PackTransferPresigner direct =
         new PackTransferPresigner(
             S3Options.directHosts(config) ? store.transfers().direct() : Optional::empty);
-    SetBlobWriter setBlobs =
-        new SetBlobWriter(
-            calls,
-            transfers.intake().publisher(),
-            blobs,
-            assets,
-            direct,
-            node.threads(Threads.pool("set-blob-%d", FileFeature.FETCH_THREADS)));
     SetService sets =
         SetService.of(
             calls,
             transfers.intake(),
-            setBlobs,
+            transfers.createPackUploads(direct),
             assets,
             LeaseOptions.read(config),
             files.signatures(),
