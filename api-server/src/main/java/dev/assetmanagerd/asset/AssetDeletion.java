@@ -12,6 +12,7 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeletionMarked;
 import dev.assetmanagerd.log.v1.DeletionMarked.Refusal;
 import dev.assetmanagerd.log.v1.MarkDeleting;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RetentionCheck;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
@@ -26,7 +27,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
@@ -51,8 +51,7 @@ public final class AssetDeletion {
     this.failPoints = failPoints;
   }
 
-  public CompletableFuture<DeleteAssetResponse> delete(
-      CallScope scope, DeleteAssetRequest request) {
+  public DeleteAssetResponse delete(CallScope scope, DeleteAssetRequest request) {
     Command.Builder command = Command.newBuilder();
     if (request.hasExact()) {
       command.addExpectedAssets(ExactFields.asset("exact", request.getExact(), request.getId()));
@@ -73,14 +72,11 @@ public final class AssetDeletion {
           registry.readLocal(view -> RetainedSaveDescription.find(view, id));
       return propose(scope, command, new Before(save, "", false, Optional.empty()), deadline);
     }
-    return registry
-        .read(scope, deadline, view -> before(view, id))
-        .thenCompose(before -> {
-          before.check().ifPresent(deletion::setCheck);
-          return before.check().isEmpty() && !before.kept().isEmpty() && !before.refused()
-              ? CompletableFuture.completedFuture(kept(id, before))
-              : propose(scope, command, before, deadline);
-        });
+    Before before = registry.readAndWait(scope, deadline, view -> before(view, id));
+    before.check().ifPresent(deletion::setCheck);
+    return before.check().isEmpty() && !before.kept().isEmpty() && !before.refused()
+        ? kept(id, before)
+        : propose(scope, command, before, deadline);
   }
 
   /**
@@ -117,12 +113,11 @@ public final class AssetDeletion {
             : Optional.empty());
   }
 
-  private CompletableFuture<DeleteAssetResponse> propose(
+  private DeleteAssetResponse propose(
       CallScope scope, Command.Builder command, Before before, Deadline deadline) {
     String id = command.getMarkDeleting().getAssetIds(0);
-    return registry
-        .propose(scope, scope.keyed(command), deadline)
-        .thenApply(outcome -> response(id, before, outcome.getDeletionMarked()));
+    Outcome outcome = registry.proposeAndWait(scope, scope.keyed(command), deadline);
+    return response(id, before, outcome.getDeletionMarked());
   }
 
   private static DeleteAssetResponse kept(String id, Before before) {

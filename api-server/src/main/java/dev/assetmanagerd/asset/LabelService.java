@@ -18,7 +18,6 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.command.LabelHandler;
 import io.grpc.Deadline;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /** Reads and changes the labels of assets. */
@@ -37,13 +36,13 @@ public final class LabelService {
   }
 
   public void bindTo(RpcTable rpcs) {
-    rpcs.async(LabelServiceGrpc.getGetLabelsMethod(), this::get);
+    rpcs.blocking(LabelServiceGrpc.getGetLabelsMethod(), this::get);
     rpcs.blocking(LabelServiceGrpc.getChangeLabelsMethod(), this::change);
   }
 
-  private CompletableFuture<GetLabelsResponse> get(CallScope scope, GetLabelsRequest request) {
+  private GetLabelsResponse get(CallScope scope, GetLabelsRequest request) {
     String id = FieldChecks.id("asset_id", request.getAssetId());
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view ->

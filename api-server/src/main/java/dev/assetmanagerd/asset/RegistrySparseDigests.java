@@ -1,6 +1,8 @@
 package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.call.CallScope;
+import dev.assetmanagerd.call.Deadlines;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.host.files.SparseDigests;
 import dev.assetmanagerd.log.v1.Command;
@@ -27,10 +29,13 @@ public record RegistrySparseDigests(RegistryAccess registry) implements SparseDi
   public void put(String checksum, String digest) {
     if (!digest.isEmpty()
         && registry.readLocal(view -> !view.digests().of(checksum).equals(digest))) {
-      registry.proposeAndForget(
-          Command.newBuilder()
-              .setRecordDigest(
-                  RecordDigest.newBuilder().setChecksum(checksum).setSparseDigest(digest)));
+      var _ =
+          registry.proposeToAnswer(
+              CallScope.ofThisNode(),
+              Command.newBuilder()
+                  .setRecordDigest(
+                      RecordDigest.newBuilder().setChecksum(checksum).setSparseDigest(digest)),
+              Deadlines.after(RegistryAccess.STEP_TIMEOUT));
     }
   }
 }

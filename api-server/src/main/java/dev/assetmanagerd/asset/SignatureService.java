@@ -27,7 +27,6 @@ import dev.assetmanagerd.signature.v1.SignatureServiceGrpc;
 import io.grpc.Deadline;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /**
  * Adds and removes signatures of registered assets, and tells what the policy of this node makes of
@@ -47,7 +46,7 @@ public final class SignatureService {
   public void bindTo(RpcTable rpcs) {
     rpcs.blocking(SignatureServiceGrpc.getAddSignatureMethod(), this::add);
     rpcs.blocking(SignatureServiceGrpc.getRemoveSignaturesMethod(), this::remove);
-    rpcs.async(SignatureServiceGrpc.getGetSignaturesMethod(), this::get);
+    rpcs.blocking(SignatureServiceGrpc.getGetSignaturesMethod(), this::get);
   }
 
   private AddSignatureResponse add(CallScope scope, AddSignatureRequest request) {
@@ -127,10 +126,9 @@ public final class SignatureService {
         .getRefusal();
   }
 
-  private CompletableFuture<GetSignaturesResponse> get(
-      CallScope scope, GetSignaturesRequest request) {
+  private GetSignaturesResponse get(CallScope scope, GetSignaturesRequest request) {
     String id = FieldChecks.idOrChannel("asset_id", request.getAssetId());
-    return registry.read(
+    return registry.readAndWait(
         scope, registry.deadline(), view -> verdict(view, id, request.getWithDetails()));
   }
 

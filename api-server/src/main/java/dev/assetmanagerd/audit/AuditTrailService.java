@@ -15,7 +15,6 @@ import dev.assetmanagerd.registry.model.AuditPage;
 import dev.assetmanagerd.registry.model.AuditQuery;
 import dev.assetmanagerd.registry.sql.PageBytes;
 import java.time.Instant;
-import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -30,15 +29,14 @@ public final class AuditTrailService {
   }
 
   public void bindTo(RpcTable rpcs) {
-    rpcs.async(AuditServiceGrpc.getListEventsMethod(), this::list);
+    rpcs.blocking(AuditServiceGrpc.getListEventsMethod(), this::list);
   }
 
-  private CompletableFuture<ListEventsResponse> list(CallScope scope, ListEventsRequest request) {
+  private ListEventsResponse list(CallScope scope, ListEventsRequest request) {
     ListEventsRequest filters = request.toBuilder().clearPageSize().clearPageToken().build();
     AuditQuery query = query(request, filters);
-    return registry
-        .read(scope, registry.deadline(), view -> view.auditEvents(query))
-        .thenApply(page -> response(page, filters));
+    var page = registry.readAndWait(scope, registry.deadline(), view -> view.auditEvents(query));
+    return response(page, filters);
   }
 
   private static AuditQuery query(ListEventsRequest request, ListEventsRequest filters) {

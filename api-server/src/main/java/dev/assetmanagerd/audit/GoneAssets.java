@@ -14,7 +14,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** Completes the answers of ExplainAsset for deleted assets from the audit trail. */
 public final class GoneAssets {
@@ -27,15 +27,14 @@ public final class GoneAssets {
   }
 
   /**
-   * Waits for an explanation. If that finds no asset, returns the last deletion of the id. If it
+   * Returns an explanation. If that finds no asset, returns the last deletion of the id. If it
    * finds a collected one, adds the reason.
    */
-  public ExplainAssetResponse orGone(
-      String id, CompletableFuture<ExplainAssetResponse> explanation) {
+  public ExplainAssetResponse orGone(String id, Supplier<ExplainAssetResponse> explanation) {
     Deadline deadline = registry.deadline();
     ExplainAssetResponse response;
     try {
-      response = RegistryAccess.await(explanation, deadline);
+      response = explanation.get();
     } catch (StatusRuntimeException e) {
       // The trail does not say which VM or scope an asset belonged to.
       if (e.getStatus().getCode() != Status.Code.NOT_FOUND || RegistryAccess.isConfined()) {

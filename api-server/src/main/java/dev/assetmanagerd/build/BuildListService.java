@@ -12,7 +12,6 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Build;
 import dev.assetmanagerd.registry.sql.PageBytes;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -28,15 +27,16 @@ public final class BuildListService {
   }
 
   public void bindTo(RpcTable rpcs) {
-    rpcs.async(BuildServiceGrpc.getListBuildsMethod(), this::list);
+    rpcs.blocking(BuildServiceGrpc.getListBuildsMethod(), this::list);
   }
 
-  private CompletableFuture<ListBuildsResponse> list(CallScope scope, ListBuildsRequest request) {
+  private ListBuildsResponse list(CallScope scope, ListBuildsRequest request) {
     int size = PageLimits.size(request.getPageSize());
     String after = after(request.getPageToken());
-    return registry
-        .read(scope, registry.deadline(), view -> view.builds().page(after, size + 1))
-        .thenApply(builds -> page(builds, size));
+    var builds =
+        registry.readAndWait(
+            scope, registry.deadline(), view -> view.builds().page(after, size + 1));
+    return page(builds, size);
   }
 
   private static @Nullable String after(String token) {

@@ -11,6 +11,7 @@ import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RequestBuild;
 import dev.assetmanagerd.model.AssetQuery;
 import dev.assetmanagerd.registry.RegistryView;
@@ -18,7 +19,6 @@ import io.grpc.Deadline;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /** Lets operators build an image again. */
 public final class RebuildService {
@@ -31,22 +31,19 @@ public final class RebuildService {
   }
 
   public void bindTo(RpcTable rpcs) {
-    rpcs.async(BuildServiceGrpc.getRebuildImageMethod(), this::rebuild);
+    rpcs.blocking(BuildServiceGrpc.getRebuildImageMethod(), this::rebuild);
   }
 
-  private CompletableFuture<RebuildImageResponse> rebuild(
-      CallScope scope, RebuildImageRequest request) {
+  private RebuildImageResponse rebuild(CallScope scope, RebuildImageRequest request) {
     Map<String, String> selector = selector(request);
     Deadline deadline = registry.deadline();
-    return registry
-        .read(scope, deadline, view -> wanted(view, selector))
-        .thenCompose(wanted ->
-            registry.propose(
-                scope, scope.keyed(Command.newBuilder().setRequestBuild(wanted)), deadline))
-        .thenApply(outcome ->
-            RebuildImageResponse.newBuilder()
-                .setBuild(BuildListService.shown(outcome.getBuildRequested().getBuild()))
-                .build());
+    RequestBuild wanted = registry.readAndWait(scope, deadline, view -> wanted(view, selector));
+    Outcome outcome =
+        registry.proposeAndWait(
+            scope, scope.keyed(Command.newBuilder().setRequestBuild(wanted)), deadline);
+    return RebuildImageResponse.newBuilder()
+        .setBuild(BuildListService.shown(outcome.getBuildRequested().getBuild()))
+        .build();
   }
 
   private static Map<String, String> selector(RebuildImageRequest request) {

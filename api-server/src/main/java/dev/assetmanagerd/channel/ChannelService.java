@@ -33,7 +33,6 @@ import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
 import io.grpc.Deadline;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -61,9 +60,9 @@ public final class ChannelService {
         ChannelServiceGrpc.getMoveChannelMethod(),
         request -> MoveChannelResponse.newBuilder().setChannel(move(request)).build());
     rpcs.blocking(ChannelServiceGrpc.getRollBackChannelMethod(), this::rollBackChannel);
-    rpcs.async(ChannelServiceGrpc.getGetChannelMethod(), this::get);
-    rpcs.async(ChannelServiceGrpc.getListChannelsMethod(), this::listChannels);
-    rpcs.async(ChannelServiceGrpc.getDeleteChannelMethod(), this::delete);
+    rpcs.blocking(ChannelServiceGrpc.getGetChannelMethod(), this::get);
+    rpcs.blocking(ChannelServiceGrpc.getListChannelsMethod(), this::listChannels);
+    rpcs.blocking(ChannelServiceGrpc.getDeleteChannelMethod(), this::delete);
   }
 
   private Channel move(MoveChannelRequest request) {
@@ -175,9 +174,9 @@ public final class ChannelService {
         .getChannel();
   }
 
-  private CompletableFuture<GetChannelResponse> get(CallScope scope, GetChannelRequest request) {
+  private GetChannelResponse get(CallScope scope, GetChannelRequest request) {
     String name = FieldChecks.channel("name", request.getName());
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view ->
@@ -192,21 +191,18 @@ public final class ChannelService {
                 .build());
   }
 
-  private CompletableFuture<ListChannelsResponse> listChannels(
-      CallScope scope, ListChannelsRequest request) {
-    return registry.read(
+  private ListChannelsResponse listChannels(CallScope scope, ListChannelsRequest request) {
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view -> ListChannelsResponse.newBuilder().addAllChannels(view.channels().all()).build());
   }
 
-  private CompletableFuture<DeleteChannelResponse> delete(
-      CallScope scope, DeleteChannelRequest request) {
+  private DeleteChannelResponse delete(CallScope scope, DeleteChannelRequest request) {
     Command.Builder command = Command.newBuilder();
     String name = name(request.getName(), request.hasExact() ? request.getExact() : null, command);
     command.setDeleteChannel(DeleteChannel.newBuilder().setName(name));
-    return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
-        .thenApply(outcome -> DeleteChannelResponse.getDefaultInstance());
+    registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
+    return DeleteChannelResponse.getDefaultInstance();
   }
 }

@@ -34,7 +34,6 @@ import dev.assetmanagerd.registry.command.ImageNameHandler;
 import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.sql.PageBytes;
 import dev.assetmanagerd.registry.table.ImageNameRows;
-import io.grpc.Deadline;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -186,19 +185,16 @@ public record ImageNameService(
   }
 
   private <T> T read(Function<RegistryView, T> query) {
-    Deadline deadline = registry.deadline();
-    return RegistryAccess.await(
-        registry.read(
-            CallScope.current(),
-            deadline,
-            view -> {
-              if (!view.has(FormatFeature.IMAGE_NAMES)) {
-                throw ApiErrors.failedPrecondition(
-                    "image names need format level %d; upgrade all nodes, and run `cluster upgrade`"
-                        .formatted(FormatFeature.IMAGE_NAMES.level()));
-              }
-              return query.apply(view);
-            }),
-        deadline);
+    return registry.readAndWait(
+        CallScope.current(),
+        registry.deadline(),
+        view -> {
+          if (!view.has(FormatFeature.IMAGE_NAMES)) {
+            throw ApiErrors.failedPrecondition(
+                "image names need format level %d; upgrade all nodes, and run `cluster upgrade`"
+                    .formatted(FormatFeature.IMAGE_NAMES.level()));
+          }
+          return query.apply(view);
+        });
   }
 }

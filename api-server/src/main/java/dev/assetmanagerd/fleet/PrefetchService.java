@@ -32,7 +32,6 @@ import dev.assetmanagerd.registry.command.ExpectedObjects;
 import dev.assetmanagerd.registry.model.AssetStatusMessages;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.settings.HostSelector;
-import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -166,11 +165,10 @@ public final class PrefetchService {
 
   private Asset asset(String given) {
     String reference = FieldChecks.idChannelOrVm("asset_id", given);
-    Deadline deadline = registry.deadline();
-    return RegistryAccess.await(
-        registry.read(
-            CallScope.current(), deadline, view -> AssetReads.found(view, "asset_id", reference)),
-        deadline);
+    return registry.readAndWait(
+        CallScope.current(),
+        registry.deadline(),
+        view -> AssetReads.found(view, "asset_id", reference));
   }
 
   private Host beginPrefetch(BeginPrefetchRequest request) throws IOException {

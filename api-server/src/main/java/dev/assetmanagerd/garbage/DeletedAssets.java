@@ -36,7 +36,6 @@ import dev.assetmanagerd.storage.blob.Sha256;
 import io.grpc.Deadline;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -70,11 +69,10 @@ final class DeletedAssets {
     this.registry = registry;
   }
 
-  CompletableFuture<ListDeletedAssetsResponse> list(
-      CallScope scope, ListDeletedAssetsRequest request) {
+  ListDeletedAssetsResponse list(CallScope scope, ListDeletedAssetsRequest request) {
     int size = PageLimits.size(request.getPageSize());
     long below = request.getPageToken().isEmpty() ? Long.MAX_VALUE : number(request.getPageToken());
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view -> page(view, below, size, request.getHideExpiredSnapshots()));

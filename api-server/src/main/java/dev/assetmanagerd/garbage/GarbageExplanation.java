@@ -29,7 +29,6 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -56,11 +55,11 @@ final class GarbageExplanation {
     this.clock = clock;
   }
 
-  CompletableFuture<ExplainAssetResponse> explain(CallScope scope, ExplainAssetRequest request) {
+  ExplainAssetResponse explain(CallScope scope, ExplainAssetRequest request) {
     String id = FieldChecks.idChannelOrVm("asset_id", request.getAssetId());
     Function<RegistryView, RetentionPolicy> policy =
         GarbageSearch.policy(options, scope, request.getMaxAgeSeconds());
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view -> explain(view, AssetReads.resolved(view, "asset_id", id), policy.apply(view)));

@@ -114,10 +114,11 @@ public final class GarbageFeature {
     var gone = new GoneAssets(registry);
     rpcs.blocking(
         GarbageServiceGrpc.getExplainAssetMethod(),
-        (scope, request) -> gone.orGone(request.getAssetId(), explanation.explain(scope, request)));
+        (scope, request) ->
+            gone.orGone(request.getAssetId(), () -> explanation.explain(scope, request)));
     new RetentionService(registry, options, node.clock()).bindTo(rpcs);
     rpcs.blocking(GarbageServiceGrpc.getSweepOrphansMethod(), sweep::run);
-    rpcs.async(GarbageServiceGrpc.getListDeletedAssetsMethod(), deleted::list);
+    rpcs.blocking(GarbageServiceGrpc.getListDeletedAssetsMethod(), deleted::list);
     rpcs.blocking(GarbageServiceGrpc.getUndeleteAssetMethod(), deleted::undelete);
     rpcs.blocking(GarbageServiceGrpc.getPurgeDeletedAssetsMethod(), deleted::purge);
     if (options.enabled()) {

@@ -34,7 +34,6 @@ import java.time.Clock;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /** Sets, deletes and lists retention rules, and previews what a change would delete. */
@@ -44,7 +43,7 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
   void bindTo(RpcTable rpcs) {
     rpcs.blocking(RetentionServiceGrpc.getSetRetentionRuleMethod(), this::set);
     rpcs.blocking(RetentionServiceGrpc.getDeleteRetentionRuleMethod(), this::delete);
-    rpcs.async(RetentionServiceGrpc.getListRetentionRulesMethod(), (scope, _) -> list(scope));
+    rpcs.blocking(RetentionServiceGrpc.getListRetentionRulesMethod(), (scope, _) -> list(scope));
   }
 
   private SetRetentionRuleResponse set(CallScope scope, SetRetentionRuleRequest request) {
@@ -114,8 +113,8 @@ record RetentionService(RegistryAccess registry, GarbageOptions options, Clock c
     registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
   }
 
-  private CompletableFuture<ListRetentionRulesResponse> list(CallScope scope) {
-    return registry.read(
+  private ListRetentionRulesResponse list(CallScope scope) {
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view ->

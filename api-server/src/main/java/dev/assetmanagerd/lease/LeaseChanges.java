@@ -33,10 +33,7 @@ import io.grpc.Deadline;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * The calls of the lease service that change leases or sessions. No call blocks a thread while it
- * waits.
- */
+/** The calls of the lease service that change leases or sessions. */
 final class LeaseChanges {
   private static final int RELEASED_PER_COMMAND = 1000;
 
@@ -80,37 +77,29 @@ final class LeaseChanges {
   }
 
   /** Releases the leases in batches, with one command for each, until the holder has none left. */
-  CompletableFuture<ReleaseHolderResponse> releaseHolder(
-      CallScope scope, ReleaseHolderRequest request) {
+  ReleaseHolderResponse releaseHolder(CallScope scope, ReleaseHolderRequest request) {
     String holder = LeaseRequestChecks.holder(request.getAcquiredBy());
-    return releaseBatch(scope, holder, 0, 0, registry.deadline())
-        .thenApply(released -> ReleaseHolderResponse.newBuilder().setReleased(released).build());
+    var release = ReleaseLeases.newBuilder().setAcquiredBy(holder).setLimit(RELEASED_PER_COMMAND);
+    Deadline deadline = registry.deadline();
+    int count = 0;
+    for (int batch = 0; ; batch++) {
+      Command.Builder command = scope.keyed(Command.newBuilder().setReleaseLeases(release), batch);
+      LeasesReleased released =
+          registry.proposeAndWait(scope, command, deadline).getLeasesReleased();
+      count += released.getLeaseIdsCount();
+      if (!released.getMore()) {
+        return ReleaseHolderResponse.newBuilder().setReleased(count).build();
+      }
+    }
   }
 
-  private CompletableFuture<Integer> releaseBatch(
-      CallScope scope, String holder, int batch, int before, Deadline deadline) {
-    Command.Builder command =
-        Command.newBuilder()
-            .setReleaseLeases(
-                ReleaseLeases.newBuilder().setAcquiredBy(holder).setLimit(RELEASED_PER_COMMAND));
-    return registry
-        .propose(scope, scope.keyed(command, batch), deadline)
-        .thenCompose(outcome -> {
-          LeasesReleased released = outcome.getLeasesReleased();
-          int sum = before + released.getLeaseIdsCount();
-          return released.getMore()
-              ? releaseBatch(scope, holder, batch + 1, sum, deadline)
-              : CompletableFuture.completedFuture(sum);
-        });
-  }
-
-  CompletableFuture<OpenSessionResponse> open(CallScope scope, OpenSessionRequest request) {
-    return change(
-            scope, Command.newBuilder().setOpenSession(LeaseRequestChecks.open(request, limits)))
-        .thenApply(outcome ->
-            OpenSessionResponse.newBuilder()
-                .setSession(outcome.getSessionKept().getSession())
-                .build());
+  OpenSessionResponse open(CallScope scope, OpenSessionRequest request) {
+    Outcome outcome =
+        changeAndWait(
+            scope, Command.newBuilder().setOpenSession(LeaseRequestChecks.open(request, limits)));
+    return OpenSessionResponse.newBuilder()
+        .setSession(outcome.getSessionKept().getSession())
+        .build();
   }
 
   CompletableFuture<KeepSessionResponse> keep(CallScope scope, KeepSessionRequest request) {
@@ -125,25 +114,30 @@ final class LeaseChanges {
                 .build());
   }
 
-  CompletableFuture<AttachLeasesResponse> attach(CallScope scope, AttachLeasesRequest request) {
-    return change(scope, Command.newBuilder().setAttachLeases(LeaseRequestChecks.attach(request)))
-        .thenApply(outcome -> {
-          LeasesAttached attached = outcome.getLeasesAttached();
-          return AttachLeasesResponse.newBuilder()
-              .addAllAttached(attached.getAttachedList())
-              .addAllNotFoundIds(attached.getNotFoundIdsList())
-              .build();
-        });
+  AttachLeasesResponse attach(CallScope scope, AttachLeasesRequest request) {
+    Outcome outcome =
+        changeAndWait(
+            scope, Command.newBuilder().setAttachLeases(LeaseRequestChecks.attach(request)));
+    LeasesAttached attached = outcome.getLeasesAttached();
+    return AttachLeasesResponse.newBuilder()
+        .addAllAttached(attached.getAttachedList())
+        .addAllNotFoundIds(attached.getNotFoundIdsList())
+        .build();
   }
 
-  CompletableFuture<CloseSessionResponse> close(CallScope scope, CloseSessionRequest request) {
+  CloseSessionResponse close(CallScope scope, CloseSessionRequest request) {
     String id = FieldChecks.id("session_id", request.getSessionId());
-    return change(
-            scope, Command.newBuilder().setCloseSession(CloseSession.newBuilder().setSessionId(id)))
-        .thenApply(outcome ->
-            CloseSessionResponse.newBuilder()
-                .setLeasesEnded(outcome.getSessionClosed().getLeasesEnded())
-                .build());
+    Outcome outcome =
+        changeAndWait(
+            scope,
+            Command.newBuilder().setCloseSession(CloseSession.newBuilder().setSessionId(id)));
+    return CloseSessionResponse.newBuilder()
+        .setLeasesEnded(outcome.getSessionClosed().getLeasesEnded())
+        .build();
+  }
+
+  private Outcome changeAndWait(CallScope scope, Command.Builder command) {
+    return registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
   }
 
   private CompletableFuture<Outcome> change(CallScope scope, Command.Builder command) {

@@ -5,7 +5,10 @@ import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import dev.assetmanagerd.settings.LeaseLimits;
 
-/** The calls about leases and sessions. No call blocks a thread while it waits. */
+/**
+ * The calls about leases and sessions. Those that acquire, renew or reconcile leases hold no thread
+ * while they wait, because every host makes them.
+ */
 public final class LeaseFeature {
   private LeaseFeature() {}
 
@@ -14,15 +17,15 @@ public final class LeaseFeature {
     var reads = new LeaseReads(registry);
     rpcs.async(LeaseServiceGrpc.getAcquireLeasesMethod(), changes::acquire);
     rpcs.async(LeaseServiceGrpc.getRenewLeasesMethod(), changes::renew);
-    rpcs.async(LeaseServiceGrpc.getGetLeaseMethod(), reads::get);
-    rpcs.async(LeaseServiceGrpc.getListLeasesMethod(), reads::list);
-    rpcs.async(LeaseServiceGrpc.getReleaseHolderMethod(), changes::releaseHolder);
-    rpcs.async(LeaseServiceGrpc.getOpenSessionMethod(), changes::open);
+    rpcs.blocking(LeaseServiceGrpc.getGetLeaseMethod(), reads::get);
+    rpcs.blocking(LeaseServiceGrpc.getListLeasesMethod(), reads::list);
+    rpcs.blocking(LeaseServiceGrpc.getReleaseHolderMethod(), changes::releaseHolder);
+    rpcs.blocking(LeaseServiceGrpc.getOpenSessionMethod(), changes::open);
     rpcs.async(LeaseServiceGrpc.getKeepSessionMethod(), changes::keep);
-    rpcs.async(LeaseServiceGrpc.getAttachLeasesMethod(), changes::attach);
+    rpcs.blocking(LeaseServiceGrpc.getAttachLeasesMethod(), changes::attach);
     rpcs.async(LeaseServiceGrpc.getReconcileSessionMethod(), reads::reconcile);
-    rpcs.async(LeaseServiceGrpc.getCloseSessionMethod(), changes::close);
-    rpcs.async(LeaseServiceGrpc.getListSessionsMethod(), reads::sessions);
-    rpcs.async(LeaseServiceGrpc.getFindIdsMethod(), reads::findIds);
+    rpcs.blocking(LeaseServiceGrpc.getCloseSessionMethod(), changes::close);
+    rpcs.blocking(LeaseServiceGrpc.getListSessionsMethod(), reads::sessions);
+    rpcs.blocking(LeaseServiceGrpc.getFindIdsMethod(), reads::findIds);
   }
 }

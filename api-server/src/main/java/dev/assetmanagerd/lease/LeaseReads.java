@@ -42,10 +42,10 @@ final class LeaseReads {
     this.registry = registry;
   }
 
-  CompletableFuture<GetLeaseResponse> get(CallScope scope, GetLeaseRequest request) {
+  GetLeaseResponse get(CallScope scope, GetLeaseRequest request) {
     String id = FieldChecks.id("lease_id", request.getLeaseId());
     Deadline deadline = registry.deadline();
-    return registry.read(
+    return registry.readAndWait(
         scope,
         deadline,
         view ->
@@ -59,11 +59,11 @@ final class LeaseReads {
                 .build());
   }
 
-  CompletableFuture<FindIdsResponse> findIds(CallScope scope, FindIdsRequest request) {
+  FindIdsResponse findIds(CallScope scope, FindIdsRequest request) {
     String prefix = FieldChecks.id("prefix", request.getPrefix());
     String suffix =
         FieldChecks.requiredText("suffix", request.getSuffix(), FieldChecks.MAX_NAME_CHARS);
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view ->
@@ -72,7 +72,7 @@ final class LeaseReads {
                 .build());
   }
 
-  CompletableFuture<ListLeasesResponse> list(CallScope scope, ListLeasesRequest request) {
+  ListLeasesResponse list(CallScope scope, ListLeasesRequest request) {
     Page<ListLeasesRequest> page = LeaseRequestChecks.list(request);
     LeaseQuery query =
         new LeaseQuery(
@@ -83,25 +83,23 @@ final class LeaseReads {
             page.afterId(),
             page.size() + 1);
     Deadline deadline = registry.deadline();
-    return registry
-        .read(scope, deadline, view -> view.leases().list(query))
-        .thenApply(found ->
-            ListLeasesResponse.newBuilder()
-                .addAllLeases(firstOf(found, page))
-                .setNextPageToken(token(found, page, Lease::getId))
-                .build());
+    var found = registry.readAndWait(scope, deadline, view -> view.leases().list(query));
+    return ListLeasesResponse.newBuilder()
+        .addAllLeases(firstOf(found, page))
+        .setNextPageToken(token(found, page, Lease::getId))
+        .build();
   }
 
-  CompletableFuture<ListSessionsResponse> sessions(CallScope scope, ListSessionsRequest request) {
+  ListSessionsResponse sessions(CallScope scope, ListSessionsRequest request) {
     Page<ListSessionsRequest> page = LeaseRequestChecks.list(request);
     Deadline deadline = registry.deadline();
-    return registry
-        .read(scope, deadline, view -> view.leases().sessions(page.afterId(), page.size() + 1))
-        .thenApply(found ->
-            ListSessionsResponse.newBuilder()
-                .addAllSessions(firstOf(found, page))
-                .setNextPageToken(token(found, page, Session::getId))
-                .build());
+    var found =
+        registry.readAndWait(
+            scope, deadline, view -> view.leases().sessions(page.afterId(), page.size() + 1));
+    return ListSessionsResponse.newBuilder()
+        .addAllSessions(firstOf(found, page))
+        .setNextPageToken(token(found, page, Session::getId))
+        .build();
   }
 
   /**

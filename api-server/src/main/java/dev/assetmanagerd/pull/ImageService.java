@@ -34,7 +34,6 @@ import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.storage.blob.InvalidLocationException;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /** Takes requests for pulls, and says what the bytes of assets are. */
 public record ImageService(
@@ -50,7 +49,7 @@ public record ImageService(
     rpcs.blocking(ImageServiceGrpc.getPullAssetMethod(), this::pullAsset);
     rpcs.blocking(ImageServiceGrpc.getStartPullMethod(), this::pullAsset);
     rpcs.blocking(ImageServiceGrpc.getStartPullWithLoginMethod(), this::startPullWithLogin);
-    rpcs.async(ImageServiceGrpc.getGetPullMethod(), this::getPull);
+    rpcs.blocking(ImageServiceGrpc.getGetPullMethod(), this::getPull);
     rpcs.blocking(
         ImageServiceGrpc.getInspectAssetMethod(),
         request -> inspect(FieldChecks.idOrChannel("id", request.getId())));
@@ -273,8 +272,8 @@ public record ImageService(
     }
   }
 
-  private CompletableFuture<GetPullResponse> getPull(CallScope scope, GetPullRequest request) {
-    return registry.read(
+  private GetPullResponse getPull(CallScope scope, GetPullRequest request) {
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view ->

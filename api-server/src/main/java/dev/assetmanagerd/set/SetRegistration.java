@@ -63,7 +63,9 @@ final class SetRegistration implements AutoCloseable {
   record Shared(
       RegistryAccess registry,
       Uploads uploads,
-      BlobPlacement placement, UploadCommitter committer, PackUploads packs,
+      BlobPlacement placement,
+      UploadCommitter committer,
+      PackUploads packs,
       AssetFiles files,
       AssetSettings settings,
       LeaseLimits leases,
@@ -281,7 +283,7 @@ final class SetRegistration implements AutoCloseable {
   private Outcome register(RegisterSet planned, Manifest manifest, Deadline deadline)
       throws IOException {
     ByteString json = Manifests.write(manifest);
-    
+
     try (UploadSpool spool = node.uploads().openSpool()) {
       spool.write(json.asReadOnlyByteBuffer());
       SpooledFile bytes = spool.finish();
@@ -290,13 +292,20 @@ final class SetRegistration implements AutoCloseable {
       plan.requireSigned(set, manifest, uploaded.keySet());
       node.committer().checkId(set, deadline);
       List<UploadCommitter.Blob> blobs = new ArrayList<>();
-      uploaded.forEach((file, content) -> blobs.add(new UploadCommitter.Blob(file, List.of(), content)));
+      uploaded.forEach(
+          (file, content) -> blobs.add(new UploadCommitter.Blob(file, List.of(), content)));
       blobs.add(new UploadCommitter.Blob(set, signatures, node.placement().contentOf(bytes)));
       Optional<UploadCommitter.Packs> packs =
-          hasOnlyPacks() ? Optional.of(new UploadCommitter.Packs(request.getVm().getName(), reservationIds)) : Optional.empty();
-      return node.committer().commit(scope, deadline, quota,
-          new UploadCommitter.Blobs(blobs, packs, this::refuseIfErased),
-          stored -> makeCommand(planned, manifest, json, stored));
+          hasOnlyPacks()
+              ? Optional.of(new UploadCommitter.Packs(request.getVm().getName(), reservationIds))
+              : Optional.empty();
+      return node.committer()
+          .commit(
+              scope,
+              deadline,
+              quota,
+              new UploadCommitter.Blobs(blobs, packs, this::refuseIfErased),
+              stored -> makeCommand(planned, manifest, json, stored));
     }
   }
 
@@ -305,14 +314,19 @@ final class SetRegistration implements AutoCloseable {
    *
    * @param stored the registrations of the new files, and last that of the manifest
    */
-  private Command.Builder makeCommand(RegisterSet planned, Manifest manifest, ByteString json, List<RegisterAsset.Builder> stored) {
+  private Command.Builder makeCommand(
+      RegisterSet planned, Manifest manifest, ByteString json, List<RegisterAsset.Builder> stored) {
     RegisterSet.Builder command = planned.toBuilder();
     stored.subList(0, uploaded.size()).forEach(command::addFiles);
     if (Manifests.files(manifest).stream().anyMatch(Manifests::isLayered)) {
-      command.setFilesShareLabels(true).getFilesBuilderList().forEach(file -> file.getAssetBuilder().clearLabels());
+      command
+          .setFilesShareLabels(true)
+          .getFilesBuilderList()
+          .forEach(file -> file.getAssetBuilder().clearLabels());
     }
     command.setSet(
-        stored.getLast()
+        stored
+            .getLast()
             .setQuotaReservationId(quota.id())
             .setBuilt(Built.newBuilder().setMetadata(json).setChannel(request.getChannel())));
     UnaryResponses.checkAwaited();
@@ -320,8 +334,9 @@ final class SetRegistration implements AutoCloseable {
   }
 
   /**
-   * Throws if the VM has been erased. An erasure deletes only the blobs that were reserved before it. The registry would reject a
-   * later save of that VM too, but its bytes would already be in the store.
+   * Throws if the VM has been erased. An erasure deletes only the blobs that were reserved before
+   * it. The registry would reject a later save of that VM too, but its bytes would already be in
+   * the store.
    */
   private void refuseIfErased() {
     if (!request.hasVm() || uploaded.isEmpty()) {

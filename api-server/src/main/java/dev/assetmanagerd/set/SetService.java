@@ -73,7 +73,9 @@ public record SetService(
         new SetRegistration.Shared(
             registry,
             intake.uploads(),
-            intake.placement(), intake.committer(), packs,
+            intake.placement(),
+            intake.committer(),
+            packs,
             intake.chunks().files(),
             assets,
             leases,
@@ -108,7 +110,7 @@ public record SetService(
     rpcs.refuse(SetServiceGrpc.getDiscardSnapshotMethod(), SetService::notAnAgent);
     rpcs.blocking(SetServiceGrpc.getCheckSnapshotMethod(), this::checkSnapshot);
     rpcs.blocking(SetServiceGrpc.getSignSnapshotMethod(), this::signSnapshot);
-    rpcs.async(SetServiceGrpc.getListSetsMethod(), this::listSets);
+    rpcs.blocking(SetServiceGrpc.getListSetsMethod(), this::listSets);
   }
 
   private CreateSetResponse createSet(CallScope scope, CreateSetRequest request)
@@ -195,9 +197,9 @@ public record SetService(
         : file.toBuilder().clearAssetId().clearPack().setSizeBytes(0).build();
   }
 
-  private CompletableFuture<ListSetsResponse> listSets(CallScope scope, ListSetsRequest request) {
+  private ListSetsResponse listSets(CallScope scope, ListSetsRequest request) {
     return node.registry()
-        .read(scope, node.registry().deadline(), view -> SetListing.list(view, request));
+        .readAndWait(scope, node.registry().deadline(), view -> SetListing.list(view, request));
   }
 
   private static RuntimeException notAnAgent() {

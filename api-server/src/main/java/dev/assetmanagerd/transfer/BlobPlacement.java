@@ -105,14 +105,16 @@ public final class BlobPlacement {
     };
   }
 
-  
   /** Stores the bytes. An existing blob is read, and replaced if it is damaged. */
   public void put(BlobContent bytes, String location) throws IOException {
     quarantineIfDamaged(location, bytes);
     bytes.put(location);
   }
 
-  /** Moves a damaged blob away. Object stores replace it, but a directory keeps any file of the right size. */
+  /**
+   * Moves a damaged blob away. Object stores replace it, but a directory keeps any file of the
+   * right size.
+   */
   private void quarantineIfDamaged(String location, BlobContent right) throws IOException {
     try {
       if (settings.backend() == StorageBackend.STORAGE_BACKEND_S3
@@ -140,8 +142,9 @@ public final class BlobPlacement {
   }
 
   /**
-   * Whether the store already has this manifest. Forks can share the manifest of their origin. A bucket writes a unique location without looking
-   * at it first, and may allow only one write a second to a key.
+   * Whether the store already has this manifest. Forks can share the manifest of their origin. A
+   * bucket writes a unique location without looking at it first, and may allow only one write a
+   * second to a key.
    */
   boolean isIntactManifest(Asset asset, BlobReserved reserved) throws IOException {
     if (asset.getType() != AssetType.ASSET_TYPE_SET
@@ -157,5 +160,4 @@ public final class BlobPlacement {
       return false;
     }
   }
-
-  }
+}

@@ -35,14 +35,18 @@ final class BlobReservations {
   }
 
   BlobReserved reserve(CallScope scope, ActiveStore store, Asset asset) {
-    return propose(scope, Command.newBuilder().setReserveBlob(describe(store, asset))).getBlobReserved();
+    return propose(scope, Command.newBuilder().setReserveBlob(describe(store, asset)))
+        .getBlobReserved();
   }
 
   /** Reserves the blobs of a save with one log entry, because a fleet pauses many VMs a second. */
-  List<BlobReserved> reserveTogether(CallScope scope, String vm, ActiveStore store, List<Asset> assets) {
+  List<BlobReserved> reserveTogether(
+      CallScope scope, String vm, ActiveStore store, List<Asset> assets) {
     ReserveUniqueBlobs.Builder command = ReserveUniqueBlobs.newBuilder().setVm(vm);
     assets.forEach(asset -> command.addBlobs(describe(store, asset)));
-    return propose(scope, Command.newBuilder().setReserveUniqueBlobs(command)).getBlobsReserved().getBlobsList();
+    return propose(scope, Command.newBuilder().setReserveUniqueBlobs(command))
+        .getBlobsReserved()
+        .getBlobsList();
   }
 
   /** Proposes without the call's idempotency key, which belongs to the registration. */
@@ -60,8 +64,7 @@ final class BlobReservations {
   }
 
   /** Returns the reservations with these ids; empty unless each asset still has its own. */
-  Optional<List<BlobReserved>> find(
-      ActiveStore store, List<Asset> assets, List<String> ids) {
+  Optional<List<BlobReserved>> find(ActiveStore store, List<Asset> assets, List<String> ids) {
     List<BlobReserved> found = new ArrayList<>();
     for (int i = 0; i < Math.min(ids.size(), assets.size()); i++) {
       String id = ids.get(i);
@@ -78,5 +81,4 @@ final class BlobReservations {
     }
     return Optional.of(found).filter(all -> all.size() == assets.size());
   }
-
-  }
+}

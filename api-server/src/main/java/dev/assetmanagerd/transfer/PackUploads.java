@@ -29,7 +29,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Lets hosts put the packs of a save directly into the bucket, and checks what the store has of a save. Thread-safe; blocks.
+ * Lets hosts put the packs of a save directly into the bucket, and checks what the store has of a
+ * save. Thread-safe; blocks.
  */
 public final class PackUploads {
   private static final int MAX_SEEN = 10_000;
@@ -56,7 +57,8 @@ public final class PackUploads {
 
   PackUploads(
       RegistryAccess registry,
-      BlobReservations reservations, BlobPlacement placement,
+      BlobReservations reservations,
+      BlobPlacement placement,
       BlobReader reader,
       AssetSettings settings,
       PackTransferPresigner direct,
@@ -91,8 +93,8 @@ public final class PackUploads {
   }
 
   /**
-   * Reserves the blobs of a save, and signs a request for each pack, or for none. A pack keeps
-   * its location for as long as it has a reservation, so that an upload can resume.
+   * Reserves the blobs of a save, and signs a request for each pack, or for none. A pack keeps its
+   * location for as long as it has a reservation, so that an upload can resume.
    */
   public SignSnapshotResponse sign(
       CallScope scope, String vm, List<Asset> packs, Asset set, boolean resuming)
@@ -116,8 +118,7 @@ public final class PackUploads {
       }
       response.addPuts(put.get()).getStoredBuilder().addChecksums(packs.get(i).getChecksum());
     }
-    Duration validity =
-        Comparators.min(PackTransferPresigner.VALIDITY, reservations.ttl());
+    Duration validity = Comparators.min(PackTransferPresigner.VALIDITY, reservations.ttl());
     return response
         .addAllPresent(resuming ? present(packs, reserved) : List.of())
         .setRenewMillis(validity.dividedBy(RENEWALS).toMillis())
@@ -183,5 +184,4 @@ public final class PackUploads {
       }
     };
   }
-
-  }
+}

@@ -13,7 +13,10 @@ import java.util.concurrent.FutureTask;
 final class ParallelTasks {
   private ParallelTasks() {}
 
-  /** Returns the results in order. Waits for all tasks even after a failure, because the caller then deletes their files. */
+  /**
+   * Returns the results in order. Waits for all tasks even after a failure, because the caller then
+   * deletes their files.
+   */
   static <T> List<T> runAll(Executor threads, List<Callable<T>> tasks) throws IOException {
     List<FutureTask<T>> running = tasks.stream().map(FutureTask::new).toList();
     running.stream()

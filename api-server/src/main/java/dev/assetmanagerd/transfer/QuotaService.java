@@ -7,6 +7,7 @@ import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.DeleteQuota;
+import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.SetQuota;
 import dev.assetmanagerd.quota.v1.DeleteQuotaRequest;
 import dev.assetmanagerd.quota.v1.DeleteQuotaResponse;
@@ -16,7 +17,6 @@ import dev.assetmanagerd.quota.v1.QuotaServiceGrpc;
 import dev.assetmanagerd.quota.v1.SetQuotaRequest;
 import dev.assetmanagerd.quota.v1.SetQuotaResponse;
 import dev.assetmanagerd.quota.v1.Subject;
-import java.util.concurrent.CompletableFuture;
 
 /** Sets, deletes and lists quotas. */
 final class QuotaService {
@@ -30,12 +30,12 @@ final class QuotaService {
   }
 
   void bindTo(RpcTable rpcs) {
-    rpcs.async(QuotaServiceGrpc.getSetQuotaMethod(), this::set);
-    rpcs.async(QuotaServiceGrpc.getDeleteQuotaMethod(), this::delete);
-    rpcs.async(QuotaServiceGrpc.getListQuotasMethod(), (scope, asked) -> list(scope));
+    rpcs.blocking(QuotaServiceGrpc.getSetQuotaMethod(), this::set);
+    rpcs.blocking(QuotaServiceGrpc.getDeleteQuotaMethod(), this::delete);
+    rpcs.blocking(QuotaServiceGrpc.getListQuotasMethod(), (scope, asked) -> list(scope));
   }
 
-  private CompletableFuture<SetQuotaResponse> set(CallScope scope, SetQuotaRequest request) {
+  private SetQuotaResponse set(CallScope scope, SetQuotaRequest request) {
     Command.Builder command =
         Command.newBuilder()
             .setSetQuota(
@@ -43,24 +43,20 @@ final class QuotaService {
                     .setSubject(subject(request.getSubject()))
                     .setMaxBytes(limit("max_bytes", request.getMaxBytes()))
                     .setMaxAssets(limit("max_assets", request.getMaxAssets())));
-    return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
-        .thenApply(outcome ->
-            SetQuotaResponse.newBuilder().setQuota(outcome.getQuotaSet().getQuota()).build());
+    Outcome outcome = registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
+    return SetQuotaResponse.newBuilder().setQuota(outcome.getQuotaSet().getQuota()).build();
   }
 
-  private CompletableFuture<DeleteQuotaResponse> delete(
-      CallScope scope, DeleteQuotaRequest request) {
+  private DeleteQuotaResponse delete(CallScope scope, DeleteQuotaRequest request) {
     Command.Builder command =
         Command.newBuilder()
             .setDeleteQuota(DeleteQuota.newBuilder().setSubject(subject(request.getSubject())));
-    return registry
-        .propose(scope, scope.keyed(command), registry.deadline())
-        .thenApply(outcome -> DeleteQuotaResponse.getDefaultInstance());
+    registry.proposeAndWait(scope, scope.keyed(command), registry.deadline());
+    return DeleteQuotaResponse.getDefaultInstance();
   }
 
-  private CompletableFuture<ListQuotasResponse> list(CallScope scope) {
-    return registry.read(
+  private ListQuotasResponse list(CallScope scope) {
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view -> ListQuotasResponse.newBuilder().addAllQuotas(view.quotas()).build());

@@ -41,7 +41,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -235,21 +234,20 @@ final class ResumableUploads {
     return true;
   }
 
-  CompletableFuture<GetUploadResponse> get(CallScope scope, GetUploadRequest request) {
+  GetUploadResponse get(CallScope scope, GetUploadRequest request) {
     String id = FieldChecks.id("upload_id", request.getUploadId());
-    return registry
-        .read(scope, registry.deadline(), view -> found(view, id))
-        .thenApply(found -> GetUploadResponse.newBuilder().setUpload(found.message()).build());
+    var found = registry.readAndWait(scope, registry.deadline(), view -> found(view, id));
+    return GetUploadResponse.newBuilder().setUpload(found.message()).build();
   }
 
-  CompletableFuture<ListUploadsResponse> list(CallScope scope, ListUploadsRequest request) {
+  ListUploadsResponse list(CallScope scope, ListUploadsRequest request) {
     int size = PageLimits.size(request.getPageSize());
     String token = request.getPageToken();
     String after =
         token.isEmpty()
             ? ""
             : PageToken.decode("page_token", token, ListUploadsRequest.getDefaultInstance());
-    return registry.read(scope, registry.deadline(), view -> page(view, after, size));
+    return registry.readAndWait(scope, registry.deadline(), view -> page(view, after, size));
   }
 
   private static ListUploadsResponse page(RegistryView view, String after, int size) {

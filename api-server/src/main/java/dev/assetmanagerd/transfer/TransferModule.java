@@ -92,8 +92,11 @@ public final class TransferModule implements AutoCloseable {
     this.packThreads = Threads.pool("set-blob-%d", PACK_THREADS);
     var reservations = new BlobReservations(registry, limits.reservation());
     this.placement = new BlobPlacement(blobs, assets, new UploadCaching(files.cache(), assets));
-    this.committer = new UploadCommitter(registry, reservations, placement, assets, packThreads, failPoints);
-    this.packs = direct -> new PackUploads(registry, reservations, placement, blobs, assets, direct, packThreads);
+    this.committer =
+        new UploadCommitter(registry, reservations, placement, assets, packThreads, failPoints);
+    this.packs =
+        direct ->
+            new PackUploads(registry, reservations, placement, blobs, assets, direct, packThreads);
     var registration = new UploadRegistration(registry, committer, signatures, assets);
     Ulids ids = new Ulids(new SecureRandom());
     QuotaReservations quotas = new QuotaReservations(registry, jobs, ids, clock);
@@ -118,13 +121,28 @@ public final class TransferModule implements AutoCloseable {
             assets.fetchTimeout());
     UploadCompletion completion =
         new UploadCompletion(
-            registry, assets, settings, openUploads, registration, placement, spools, reads, failPoints);
+            registry,
+            assets,
+            settings,
+            openUploads,
+            registration,
+            placement,
+            spools,
+            reads,
+            failPoints);
     var bases = new UploadBaseSearch(registry, files, indexes, assets.fetchTimeout());
 
     RpcTable rpcs = node.rpcs();
     rpcs.receiving(
         AssetManagerServiceGrpc.getUploadAssetMethod(),
-        response -> uploads.start(response, () -> new UploadCall(singleAssets, CallScope.current(), new UploadChunks(chunks, CallScope.current()))));
+        response ->
+            uploads.start(
+                response,
+                () ->
+                    new UploadCall(
+                        singleAssets,
+                        CallScope.current(),
+                        new UploadChunks(chunks, CallScope.current()))));
     rpcs.observed(
         TransferServiceGrpc.getDownloadAssetMethod(),
         (request, response) -> downloads.start(CallScope.current(), request, response));
@@ -133,8 +151,8 @@ public final class TransferModule implements AutoCloseable {
         (request, response) -> downloads.start(response, stream -> bases.answer(request, stream)));
     rpcs.blocking(TransferServiceGrpc.getOpenUploadMethod(), openUploads::open);
     rpcs.receiving(TransferServiceGrpc.getWriteUploadMethod(), this::writeUpload);
-    rpcs.async(TransferServiceGrpc.getGetUploadMethod(), openUploads::get);
-    rpcs.async(TransferServiceGrpc.getListUploadsMethod(), openUploads::list);
+    rpcs.blocking(TransferServiceGrpc.getGetUploadMethod(), openUploads::get);
+    rpcs.blocking(TransferServiceGrpc.getListUploadsMethod(), openUploads::list);
     // A completion has its own thread, because it reads all bytes.
     rpcs.blocking(
         TransferServiceGrpc.getCompleteUploadMethod(),
@@ -163,7 +181,11 @@ public final class TransferModule implements AutoCloseable {
    * @param threads wait for the store; may refuse a call
    */
   public record Intake(
-      Uploads uploads, UploadChunks.Shared chunks, BlobPlacement placement, UploadCommitter committer, Executor threads) {}
+      Uploads uploads,
+      UploadChunks.Shared chunks,
+      BlobPlacement placement,
+      UploadCommitter committer,
+      Executor threads) {}
 
   public Intake intake() {
     return new Intake(uploads, chunks, placement, committer, completing);

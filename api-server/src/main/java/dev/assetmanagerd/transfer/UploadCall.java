@@ -34,7 +34,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class UploadCall implements InboundStream.Handler<UploadAssetRequest, UploadAssetResponse> {
   /** What all such uploads of a node share. */
-  record Shared(Uploads uploads, UploadRegistration registration, BlobPlacement placement, BuilderdUploads results) {}
+  record Shared(
+      Uploads uploads,
+      UploadRegistration registration,
+      BlobPlacement placement,
+      BuilderdUploads results) {}
 
   private final Shared node;
   private final CallScope scope;
@@ -86,7 +90,10 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
       throw ApiErrors.invalid("metadata", "came twice; only the first message may have it");
     }
     result = node.results().begin(metadata);
-    wanted = node.registration().validate(metadata).toBuilder().setSizeBytes(metadata.getSizeBytes()).build();
+    wanted =
+        node.registration().validate(metadata).toBuilder()
+            .setSizeBytes(metadata.getSizeBytes())
+            .build();
     described = metadata;
     quotaReservation = node.uploads().openReservation(scope, wanted);
     spool = node.uploads().openSpool();
@@ -137,7 +144,8 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     result.map(BuilderdUploads.Upload::metadata).ifPresent(scope::registersWith);
     BlobContent content = node.placement().contentOf(bytes);
     scope.asksFor(identify(UploadRegistration.complete(wanted, content)));
-    Asset asset = node.registration().register(scope, wanted, described, content, "", quotaReservation);
+    Asset asset =
+        node.registration().register(scope, wanted, described, content, "", quotaReservation);
     result.ifPresent(BuilderdUploads.Upload::stored);
     return UploadAssetResponse.newBuilder().setAsset(asset).build();
   }
@@ -147,7 +155,9 @@ final class UploadCall implements InboundStream.Handler<UploadAssetRequest, Uplo
     return Streams.<Message>concat(
             Stream.of(complete),
             AssetRequestChecks.signatures(described).stream().map(BytesValue::of),
-            Stream.of(described.getChannel()).filter(channel -> !channel.isEmpty()).map(StringValue::of))
+            Stream.of(described.getChannel())
+                .filter(channel -> !channel.isEmpty())
+                .map(StringValue::of))
         .toArray(Message[]::new);
   }
 

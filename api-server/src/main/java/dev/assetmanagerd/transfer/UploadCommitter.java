@@ -49,7 +49,8 @@ public final class UploadCommitter {
   public record Blob(Asset asset, List<ByteString> signatures, BlobContent bytes) {}
 
   /**
-   * Says that the blobs are the packs of a save and its manifest. They share one log entry for their reservations, and are stored side by side.
+   * Says that the blobs are the packs of a save and its manifest. They share one log entry for
+   * their reservations, and are stored side by side.
    *
    * @param reservationIds from {@link PackUploads#sign}, if the caller has any
    */
@@ -58,7 +59,8 @@ public final class UploadCommitter {
   /**
    * The blobs of one command.
    *
-   * @param beforeStoring runs in each attempt before any bytes are stored, and may throw. Packs are reserved by then
+   * @param beforeStoring runs in each attempt before any bytes are stored, and may throw. Packs are
+   *     reserved by then
    */
   public record Blobs(List<Blob> all, Optional<Packs> packs, Runnable beforeStoring) {
     static Blobs of(Blob blob) {
@@ -76,7 +78,13 @@ public final class UploadCommitter {
   /**
    * @param threads store packs
    */
-  UploadCommitter(RegistryAccess registry, BlobReservations reservations, BlobPlacement placement, AssetSettings settings, Executor threads, FailPoints failPoints) {
+  UploadCommitter(
+      RegistryAccess registry,
+      BlobReservations reservations,
+      BlobPlacement placement,
+      AssetSettings settings,
+      Executor threads,
+      FailPoints failPoints) {
     this.registry = registry;
     this.reservations = reservations;
     this.placement = placement;
@@ -104,12 +112,19 @@ public final class UploadCommitter {
   /**
    * Stores blobs and registers them. Throws an error if the registry rejects the command.
    *
-   * @param deadline limits the pauses between attempts. The time that the store needs does not count
+   * @param deadline limits the pauses between attempts. The time that the store needs does not
+   *     count
    * @param quota the reservation that the command uses
-   * @param command makes the command of an attempt from the registrations of the blobs, which are in their order
+   * @param command makes the command of an attempt from the registrations of the blobs, which are
+   *     in their order
    */
-  public Outcome commit(CallScope scope, Deadline deadline, QuotaReservation quota, Blobs blobs,
-      Function<List<RegisterAsset.Builder>, Command.Builder> command) throws IOException {
+  public Outcome commit(
+      CallScope scope,
+      Deadline deadline,
+      QuotaReservation quota,
+      Blobs blobs,
+      Function<List<RegisterAsset.Builder>, Command.Builder> command)
+      throws IOException {
     List<Pending> pending = blobs.all().stream().map(Pending::new).toList();
     long leftMillis = deadline.timeRemaining(TimeUnit.MILLISECONDS);
     for (int retries = 0; ; retries++) {
@@ -130,7 +145,8 @@ public final class UploadCommitter {
     }
   }
 
-  private List<RegisterAsset.Builder> storeInTurn(CallScope scope, Blobs blobs, List<Pending> pending) throws IOException {
+  private List<RegisterAsset.Builder> storeInTurn(
+      CallScope scope, Blobs blobs, List<Pending> pending) throws IOException {
     blobs.beforeStoring().run();
     List<RegisterAsset.Builder> stored = new ArrayList<>();
     for (Pending each : pending) {
@@ -141,16 +157,21 @@ public final class UploadCommitter {
   }
 
   /** Stores packs. Only the first attempt can use the reservations that the caller has brought. */
-  private List<RegisterAsset.Builder> storeTogether(CallScope scope, Blobs blobs, List<Pending> pending, boolean first) throws IOException {
+  private List<RegisterAsset.Builder> storeTogether(
+      CallScope scope, Blobs blobs, List<Pending> pending, boolean first) throws IOException {
     Packs packs = blobs.packs().orElseThrow();
     ActiveStore store = settings.store().get();
     List<Asset> assets = blobs.all().stream().map(Blob::asset).toList();
     List<BlobReserved> reserved =
-        reservations.find(store, assets, first ? packs.reservationIds() : List.of())
+        reservations
+            .find(store, assets, first ? packs.reservationIds() : List.of())
             .orElseGet(() -> reservations.reserveTogether(scope, packs.vm(), store, assets));
     blobs.beforeStoring().run();
     List<Callable<RegisterAsset.Builder>> puts = new ArrayList<>();
-    Streams.forEachPair(pending.stream(), reserved.stream(), (each, place) -> puts.add(() -> each.put(store, place)));
+    Streams.forEachPair(
+        pending.stream(),
+        reserved.stream(),
+        (each, place) -> puts.add(() -> each.put(store, place)));
     return ParallelTasks.runAll(threads, puts);
   }
 
@@ -186,12 +207,15 @@ public final class UploadCommitter {
     }
 
     /**
-     * Stores the blob, even if the registry knows it, because it may be gone or damaged. Skips what an earlier attempt has stored: a store that compares existing bytes would need as long again, and the next reservation would expire, too.
+     * Stores the blob, even if the registry knows it, because it may be gone or damaged. Skips what
+     * an earlier attempt has stored: a store that compares existing bytes would need as long again,
+     * and the next reservation would expire, too.
      */
     RegisterAsset.Builder put(ActiveStore store, BlobReserved reserved) throws IOException {
       failPoints.hit(FailPoint.UPLOAD_AFTER_RESERVE);
       String location = reserved.getLocation();
-      boolean done = location.equals(storedAt) && placement.isThere(location, blob.bytes().sizeBytes());
+      boolean done =
+          location.equals(storedAt) && placement.isThere(location, blob.bytes().sizeBytes());
       if (!done && !placement.isIntactManifest(blob.asset(), reserved)) {
         placement.put(blob.bytes(), location);
         storedAt = location;

@@ -70,7 +70,8 @@ final class UploadCompletion {
       AssetSettings assets,
       TransferSettings settings,
       ResumableUploads uploads,
-      UploadRegistration registration, BlobPlacement placement,
+      UploadRegistration registration,
+      BlobPlacement placement,
       UploadSpools spools,
       CancellableBlobReads reads,
       FailPoints failPoints) {
@@ -329,8 +330,15 @@ final class UploadCompletion {
     return new Sha256(digest.finish().sha256());
   }
 
-  private Asset register(CallScope scope, Asset wanted, BlobContent bytes, UploadState upload) throws IOException {
-    return registration.register(scope, wanted, ResumableUploads.metadata(upload), bytes, upload.getId(), QuotaReservation.UNLIMITED);
+  private Asset register(CallScope scope, Asset wanted, BlobContent bytes, UploadState upload)
+      throws IOException {
+    return registration.register(
+        scope,
+        wanted,
+        ResumableUploads.metadata(upload),
+        bytes,
+        upload.getId(),
+        QuotaReservation.UNLIMITED);
   }
 
   private static RuntimeException otherBytes(String announced, String found) {
@@ -340,8 +348,7 @@ final class UploadCompletion {
   }
 
   /** Verified bytes that the client has uploaded directly to the store. */
-  private record Stored(DirectUploads.Taken taken, Sha256 digest)
-      implements BlobContent {
+  private record Stored(DirectUploads.Taken taken, Sha256 digest) implements BlobContent {
     @Override
     public long sizeBytes() {
       return taken.stat().sizeBytes();

@@ -29,7 +29,11 @@ final class UploadRegistration {
   private final SignatureSelection slots;
   private final AssetSettings settings;
 
-  UploadRegistration(RegistryAccess registry, UploadCommitter committer, SignatureCheck signatures, AssetSettings settings) {
+  UploadRegistration(
+      RegistryAccess registry,
+      UploadCommitter committer,
+      SignatureCheck signatures,
+      AssetSettings settings) {
     this.registry = registry;
     this.committer = committer;
     this.signatures = signatures;
@@ -50,9 +54,17 @@ final class UploadRegistration {
    *
    * @param wanted valid, without location and checksum
    * @param metadata has the signatures and the moves
-   * @param uploadId the resumable upload that ends with this, and whose id reserves its quota; empty for an upload in one stream
+   * @param uploadId the resumable upload that ends with this, and whose id reserves its quota;
+   *     empty for an upload in one stream
    */
-  Asset register(CallScope scope, Asset wanted, UploadAssetMetadata metadata, BlobContent bytes, String uploadId, QuotaReservation quota) throws IOException {
+  Asset register(
+      CallScope scope,
+      Asset wanted,
+      UploadAssetMetadata metadata,
+      BlobContent bytes,
+      String uploadId,
+      QuotaReservation quota)
+      throws IOException {
     Deadline deadline = registry.deadlineAfterTransfer();
     Asset complete = complete(wanted, bytes);
     Optional<Outcome> before = registry.replayed(scope, deadline);
@@ -71,8 +83,15 @@ final class UploadRegistration {
     Arrivals.of(registry, asset, content, wanted.getId().isEmpty()).ifPresent(details::setArrival);
     UploadMoves.requireLevel(details);
     Asset stored =
-        committer.commit(scope, deadline, quota, UploadCommitter.Blobs.of(blob),
-                put -> Command.newBuilder().setRegisterAsset(put.getFirst().mergeFrom(details.build())))
+        committer
+            .commit(
+                scope,
+                deadline,
+                quota,
+                UploadCommitter.Blobs.of(blob),
+                put ->
+                    Command.newBuilder()
+                        .setRegisterAsset(put.getFirst().mergeFrom(details.build())))
             .getAssetRegistered()
             .getAsset();
     Arrivals.warnIfUnused(registry, scope, asset, stored);
@@ -81,7 +100,10 @@ final class UploadRegistration {
 
   /** Returns the asset with the size and the checksum of its bytes. */
   static Asset complete(Asset wanted, BlobContent bytes) {
-    return wanted.toBuilder().setSizeBytes(bytes.sizeBytes()).setChecksum(bytes.digest().hex()).build();
+    return wanted.toBuilder()
+        .setSizeBytes(bytes.sizeBytes())
+        .setChecksum(bytes.digest().hex())
+        .build();
   }
 
   /**
@@ -108,5 +130,4 @@ final class UploadRegistration {
           return repeated.build();
         });
   }
-
-  }
+}

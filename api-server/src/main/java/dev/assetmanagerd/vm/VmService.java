@@ -88,7 +88,7 @@ public record VmService(
         rpcs, VmServiceGrpc.getUndeleteVmMethod(), UndeleteVmRequest::getName, this::undeleteVm);
     bindChange(rpcs, VmServiceGrpc.getImportVmMethod(), ImportVmRequest::getName, this::importVm);
     rpcs.async(VmServiceGrpc.getGetVmMethod(), this::getVm);
-    rpcs.async(VmServiceGrpc.getListVmsMethod(), this::listVms);
+    rpcs.blocking(VmServiceGrpc.getListVmsMethod(), this::listVms);
     rpcs.refuse(VmServiceGrpc.getPrepareVmMethod(), VmService::notAnAgent);
     rpcs.refuse(VmServiceGrpc.getSaveRunningVmMethod(), VmService::notAnAgent);
     rpcs.refuse(VmServiceGrpc.getSaveVmMethod(), VmService::notAnAgent);
@@ -212,9 +212,9 @@ public record VmService(
                 .build());
   }
 
-  private CompletableFuture<ListVmsResponse> listVms(CallScope scope, ListVmsRequest request) {
+  private ListVmsResponse listVms(CallScope scope, ListVmsRequest request) {
     List<Warning> doubts = doubts();
-    return registry.read(
+    return registry.readAndWait(
         scope,
         registry.deadline(),
         view -> Warnings.add(views(view).list(request).toBuilder(), doubts).build());

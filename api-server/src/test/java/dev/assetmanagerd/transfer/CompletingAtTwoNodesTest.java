@@ -132,15 +132,16 @@ class CompletingAtTwoNodesTest {
         new QuotaReservations(registry, jobs, new Ulids(new SecureRandom()), clock);
     var placement = new BlobPlacement(first.blobs, assets, image -> {});
     var reservations = new BlobReservations(registry, Duration.ofMinutes(1));
-    var committer = new UploadCommitter(registry, reservations, placement, assets, jobs, FailPoints.off());
+    var committer =
+        new UploadCommitter(registry, reservations, placement, assets, jobs, FailPoints.off());
     return new UploadCompletion(
         registry,
         assets,
         settings,
         new ResumableUploads(registry, assets, settings, quotas, SignatureCheck.none()),
         new UploadRegistration(registry, committer, SignatureCheck.none(), assets),
- placement,
-new UploadSpools(first.blobs, assets, "n2", jobs, jobs),
+        placement,
+        new UploadSpools(first.blobs, assets, "n2", jobs, jobs),
         new CancellableBlobReads(jobs),
         FailPoints.off());
   }

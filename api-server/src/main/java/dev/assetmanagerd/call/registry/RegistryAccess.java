@@ -33,6 +33,9 @@ import java.util.function.Function;
  * Access to the replicated registry for calls and leader jobs. Observes the caller's deadline and
  * freshness, and turns rejections into errors. Thread-safe.
  *
+ * <p>Handlers use the methods that wait. Futures are for the calls that must not run out of
+ * threads: those of metald and agents, renewals of leases, and long waits.
+ *
  * <p>The methods that wait may run on threads of the executor. They must not need another one of
  * its threads, or they could all wait for each other.
  */
@@ -132,11 +135,6 @@ public final class RegistryAccess {
         await(registry.propose(withRequestId(command.setOnlyInTerm(term)), deadline), deadline);
     var _ = accepted(committed.outcome());
     return committed;
-  }
-
-  /** Proposes housekeeping whose outcome nobody needs. */
-  public void proposeAndForget(Command.Builder command) {
-    var _ = registry.propose(withRequestId(command), Deadlines.after(STEP_TIMEOUT));
   }
 
   /** Waits until this node has proved that it leads, or has caught up with the leader. */
@@ -255,6 +253,12 @@ public final class RegistryAccess {
       CallScope scope, Deadline deadline, Function<RegistryView, T> query) {
     CompletableFuture<Void> ready = readPoint(scope, deadline);
     return queryAfter(ready, asCaller(query));
+  }
+
+  /** Like {@link #read}, but waits, and reads on the calling thread. */
+  public <T> T readAndWait(CallScope scope, Deadline deadline, Function<RegistryView, T> query) {
+    await(readPoint(scope, deadline), deadline);
+    return registry.query(asCaller(query));
   }
 
   /**

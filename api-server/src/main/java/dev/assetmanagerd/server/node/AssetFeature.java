@@ -107,7 +107,7 @@ record AssetFeature(AssetResolver source, AssetPreparer preparation) {
     rpcs.async(AssetManagerServiceGrpc.getQueryAssetsMethod(), queries::query);
     rpcs.async(AssetManagerServiceGrpc.getAcquireAssetMethod(), leasing::acquire);
     rpcs.async(AssetManagerServiceGrpc.getReleaseAssetMethod(), leasing::release);
-    rpcs.async(AssetManagerServiceGrpc.getDeleteAssetMethod(), deletion::delete);
+    rpcs.blocking(AssetManagerServiceGrpc.getDeleteAssetMethod(), deletion::delete);
     rpcs.observed(
         AssetManagerServiceGrpc.getPrepareAssetsMethod(),
         (request, response) -> preparation.serve(request, response, pools.preparing(), timer));

@@ -16,11 +16,9 @@ import dev.assetmanagerd.cli.base.MutatingCommand;
 import dev.assetmanagerd.cli.base.RemoteCommand;
 import dev.assetmanagerd.cli.base.TextTable;
 import dev.assetmanagerd.client.NodeClient;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -121,7 +119,7 @@ public final class ChannelCommands {
   @Command(
       name = "move",
       description = "Points a channel to an asset. Creates the channel if it is new.")
-  static final class MoveCommand extends MutatingCommand {
+  static final class MoveCommand extends WarmMoveCommand {
     @Parameters(
         index = "0",
         paramLabel = "CHANNEL",
@@ -144,29 +142,13 @@ public final class ChannelCommands {
                 + "Default: unchanged; 3 for a new channel.")
     private @Nullable Integer keep;
 
-    @ArgGroup(exclusive = false)
-    private WarmOptions warming = new WarmOptions();
-
-    @Option(
-        names = "--no-wait",
-        description =
-            "With --warm, returns at once instead of waiting until the channel has moved.")
-    private boolean noWait;
-
-    @Override
-    public Duration defaultTimeout() {
-      return warming.warm ? warming.timeout.plusMinutes(10) : super.defaultTimeout();
-    }
-
     @Override
     protected int run(NodeClient client) {
       var request =
           MoveChannelRequest.newBuilder().setName(name).setAssetId(target).setNote(move.note());
       Optional.ofNullable(move.expected).ifPresent(request::setExpectedRevision);
       Optional.ofNullable(keep).ifPresent(request::setKeep);
-      if (warming.warm) {
-        request.setWarm(warming.request(positiveSeconds("--warm-timeout", warming.timeout)));
-      }
+      warm().ifPresent(request::setWarm);
       Channel channel =
           change(client, ChannelServiceGrpc.getMoveChannelMethod(), request.build()).getChannel();
       if (channel.hasWarming() && !noWait) {

@@ -22,9 +22,7 @@ import dev.assetmanagerd.imagename.v1.ReleaseImageResponse;
 import dev.assetmanagerd.imagename.v1.RollBackImageRequest;
 import dev.assetmanagerd.model.Standings;
 import java.io.PrintWriter;
-import java.time.Duration;
 import java.util.List;
-import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -101,14 +99,24 @@ public final class ImageCommands {
     }
   }
 
-  @Command(name = "get", description = "Lists the assets that have a name, the newest first.")
-  static final class GetCommand extends RemoteCommand {
+  /** A command that shows something about one name. */
+  abstract static class ShowCommand extends RemoteCommand {
     @Parameters(paramLabel = "IMAGE", description = NAME)
     private String name = "";
+
+    abstract TextTable tabulate(GetImageNameResponse response);
 
     @Override
     protected int run(NodeClient client) {
       GetImageNameResponse response = AssetNameResolver.image(name, client);
+      return print(response, tabulate(response));
+    }
+  }
+
+  @Command(name = "get", description = "Lists the assets that have a name, the newest first.")
+  static final class GetCommand extends ShowCommand {
+    @Override
+    TextTable tabulate(GetImageNameResponse response) {
       TextTable table = new TextTable("ASSET", "STATE", "SIZE", "CREATED", "LEASES").ids("ASSET");
       for (Asset asset : response.getAssetsList()) {
         table.add(
@@ -118,7 +126,7 @@ public final class ImageCommands {
             TextTable.time(asset.getCreatedAt()),
             asset.getReferenceCount());
       }
-      return print(response, table);
+      return table;
     }
 
     private static String state(GetImageNameResponse image, Asset asset) {
@@ -133,13 +141,9 @@ public final class ImageCommands {
   }
 
   @Command(name = "history", description = "Lists the last 100 moves of a name, the latest first.")
-  static final class HistoryCommand extends RemoteCommand {
-    @Parameters(paramLabel = "IMAGE", description = NAME)
-    private String name = "";
-
+  static final class HistoryCommand extends ShowCommand {
     @Override
-    protected int run(NodeClient client) {
-      GetImageNameResponse response = AssetNameResolver.image(name, client);
+    TextTable tabulate(GetImageNameResponse response) {
       TextTable table =
           new TextTable("REVISION", "ASSET", "MOVED", "CAUSE", "BY", "REASON")
               .ids("ASSET")
@@ -153,14 +157,14 @@ public final class ImageCommands {
             ChannelCommands.who(move.getNote()),
             move.getNote().getReason());
       }
-      return print(response, table);
+      return table;
     }
   }
 
   @Command(
       name = "release",
       description = "Makes an asset the current one of a name, even if it was rolled back from.")
-  static final class ReleaseCommand extends MutatingCommand {
+  static final class ReleaseCommand extends WarmMoveCommand {
     @Parameters(index = "0", paramLabel = "IMAGE", description = NAME)
     private String name = "";
 
@@ -172,26 +176,11 @@ public final class ImageCommands {
 
     @Mixin private NoteOptions note = new NoteOptions();
 
-    @ArgGroup(exclusive = false)
-    private WarmOptions warming = new WarmOptions();
-
-    @Option(
-        names = "--no-wait",
-        description = "With --warm, returns at once instead of waiting until the name has moved.")
-    private boolean noWait;
-
-    @Override
-    public Duration defaultTimeout() {
-      return warming.warm ? warming.timeout.plusMinutes(10) : super.defaultTimeout();
-    }
-
     @Override
     protected int run(NodeClient client) {
       var request =
           ReleaseImageRequest.newBuilder().setName(name).setAssetId(target).setNote(note.note());
-      if (warming.warm) {
-        request.setWarm(warming.request(positiveSeconds("--warm-timeout", warming.timeout)));
-      }
+      warm().ifPresent(request::setWarm);
       ImageName moved =
           change(client, ImageNameServiceGrpc.getReleaseImageMethod(), request.build()).getName();
       if (moved.hasWarming() && !noWait) {
