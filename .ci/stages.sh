@@ -30,10 +30,8 @@ measure_coverage_of() { # STAGE
 stage_tools() {
   check_machine
   mkdir -p "$tools/bin"
-  trap wait EXIT
-  { install_packages; touch "$work/packages"; } & # uses only one core
-  ! is_chosen slow || use_packaged_release $last_release
-  wait $!
+  install_packages
+  touch "$work/packages"
 }
 
 # With "nice", the kernel would count a core as busy, and queue the threads of tests on the other one.
@@ -42,6 +40,7 @@ use_only_idle_cores() { chrt --idle --pid 0 $BASHPID; }
 # Uses the time in which earlier stages wait. If this fails, the stage that needs the tool tries again and reports it.
 fetch_tools_early() {
   use_only_idle_cores
+  ! is_chosen slow || use_packaged_release $last_release
   until [[ -e $work/packages ]]; do sleep 1; done
   ! is_chosen slow || use_tools_of_slow_tests
   ! is_chosen operations || use_s3 "${other_s3_servers[@]}"
