@@ -97,13 +97,17 @@ export function assets(query) {
         cells,
         (column) => sorter(query, column),
         async (offset) => {
-          const request = {
-            text: query.text,
+          const filter = {
             type: TYPES.indexOf(query.type) + 1,
             labelSelector: labelsOf(query),
+            withoutSaves: query.saves !== "shown",
+          };
+          const request = {
+            ...filter, // for a node of 0.5.0 behind the same address
+            filter,
+            text: query.text,
             sort: sort ? `SORT_${sort.toUpperCase().replace("-", "_")}` : undefined,
             reverse,
-            withoutSaves: query.saves !== "shown",
             offset,
           };
           const [found, byAsset] = await Promise.all([findAssets(request), channelsByAsset()]);

@@ -1,6 +1,7 @@
 package dev.assetmanagerd.asset;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.GetAssetResponse;
@@ -199,12 +200,14 @@ public final class AssetReads {
   }
 
   public CompletableFuture<ListAssetsResponse> list(CallScope scope, ListAssetsRequest request) {
-    AssetQuery query = AssetRequestChecks.list(request);
+    AssetFilter filter = AssetFilters.read(request);
+    AssetQuery query =
+        AssetRequestChecks.list(filter, request.getPageSize(), request.getPageToken());
     return registry.read(
         scope,
         registry.deadline(),
         view -> {
-          AssetPage page = view.list(query, request.getWithoutSaves());
+          AssetPage page = view.list(query, filter);
           return ListAssetsResponse.newBuilder()
               .addAllAssets(page.assets())
               .setNextPageToken(token(page, query))

@@ -43,10 +43,11 @@ public final class SearchService implements AutoCloseable {
     rpcs.blocking(SearchServiceGrpc.getFindAssetsMethod(), threads, "text", this::find);
   }
 
-  private FindAssetsResponse find(FindAssetsRequest request) {
-    check(request);
+  private FindAssetsResponse find(FindAssetsRequest given) {
+    check(given);
+    FindAssetsRequest request = given.toBuilder().setFilter(AssetFilters.read(given)).build();
     FindAssetsRequest filters =
-        request.toBuilder().clearPageSize().clearPageToken().clearOffset().build();
+        given.toBuilder().clearPageSize().clearPageToken().clearOffset().build();
     Position last = position(request.getPageToken(), filters);
     int size = PageLimits.size(request.getPageSize());
     UnaryResponses.checkAwaited();
@@ -105,9 +106,6 @@ public final class SearchService implements AutoCloseable {
     FieldChecks.text("name", request.getName(), FieldChecks.MAX_NAME_CHARS);
     FieldChecks.text("name_from", request.getNameFrom(), FieldChecks.MAX_NAME_CHARS + 1);
     FieldChecks.optionalId("id_prefix", request.getIdPrefix());
-    FieldChecks.anyType("type", request.getTypeValue());
-    FieldChecks.anyStatus("status", request.getStatusValue());
-    FieldChecks.labels("label_selector", request.getLabelSelectorMap());
     if (request.getIdsCount() > IDS_MAX) {
       throw ApiErrors.invalid(
           "ids", "has %d ids; at most %d are allowed".formatted(request.getIdsCount(), IDS_MAX));

@@ -8,6 +8,7 @@ import dev.assetmanagerd.api.v1.DeleteAssetRequest;
 import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.UploadAssetMetadata;
 import dev.assetmanagerd.api.v1.UploadAssetRequest;
+import dev.assetmanagerd.asset.AssetFilters;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.channel.v1.DeleteChannelRequest;
@@ -74,12 +75,16 @@ record ScopedRequests(RegistryAccess registry, AccessScope scope) {
           login.toBuilder().setPull(created(login.getPull())).build();
       case GetPullRequest get -> ofOwnPull(get);
       case ListAssetsRequest list ->
-          list.toBuilder().putAllLabelSelector(labels(list.getLabelSelectorMap())).build();
+          list.toBuilder()
+              .putAllLabelSelector(labels(AssetFilters.read(list).getLabelSelectorMap()))
+              .build();
       // Exact ids and names are lookups, which also find shared assets.
       case FindAssetsRequest find ->
           find.getIdsCount() > 0 || !find.getName().isEmpty()
               ? find
-              : find.toBuilder().putAllLabelSelector(labels(find.getLabelSelectorMap())).build();
+              : find.toBuilder()
+                  .putAllLabelSelector(labels(AssetFilters.read(find).getLabelSelectorMap()))
+                  .build();
       case GetChannelRequest get -> ofVisibleChannel(get);
       case ListLeasesRequest list -> {
         require(!list.getAssetId().isEmpty(), "a list of leases without asset_id");

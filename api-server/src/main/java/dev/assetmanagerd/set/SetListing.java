@@ -2,9 +2,9 @@ package dev.assetmanagerd.set;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.asset.AssetReads;
 import dev.assetmanagerd.asset.request.AssetRequestChecks;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -32,11 +32,9 @@ public final class SetListing {
     if (request.getVm().isEmpty()) {
       AssetQuery query =
           AssetRequestChecks.list(
-              ListAssetsRequest.newBuilder()
-                  .setType(AssetType.ASSET_TYPE_SET)
-                  .setPageSize(request.getPageSize())
-                  .setPageToken(request.getPageToken())
-                  .build());
+              AssetFilter.newBuilder().setType(AssetType.ASSET_TYPE_SET).build(),
+              request.getPageSize(),
+              request.getPageToken());
       AssetPage page = view.list(query);
       sets = page.assets();
       response.setNextPageToken(AssetReads.token(page, query));

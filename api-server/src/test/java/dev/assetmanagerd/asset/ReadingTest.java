@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.assetmanagerd.api.v1.AcquireAssetRequest;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildOptions;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
@@ -177,9 +178,7 @@ class ReadingTest {
   @ParameterizedTest
   @CsvSource({"0, 100", "1, 1", "1000, 1000", "1001, 1000", "2147483647, 1000"})
   void pageSizeHasADefaultAndAMaximum(int asked, int given) {
-    assertThat(
-            AssetRequestChecks.list(ListAssetsRequest.newBuilder().setPageSize(asked).build())
-                .limit())
+    assertThat(AssetRequestChecks.list(AssetFilter.getDefaultInstance(), asked, "").limit())
         .isEqualTo(given);
   }
 

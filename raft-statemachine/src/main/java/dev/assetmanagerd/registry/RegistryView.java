@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Backup;
@@ -335,7 +336,7 @@ public final class RegistryView {
    * @throws IllegalArgumentException if the query has more than 64 labels
    */
   public AssetPage list(AssetQuery query) {
-    return list(query, /* withoutSaves= */ false);
+    return list(query, AssetFilter.getDefaultInstance());
   }
 
   /** The answer of QueryAssets to a caller on any host. */
@@ -347,8 +348,9 @@ public final class RegistryView {
     return new QueryResults(context(), visibility);
   }
 
-  public AssetPage list(AssetQuery query, boolean withoutSaves) {
-    return new AssetListing(open(), visibility.among(query.labels()), withoutSaves).page(query);
+  /** Lists the assets of a query that also meet the further conditions of its filter. */
+  public AssetPage list(AssetQuery query, AssetFilter filter) {
+    return new AssetListing(open(), visibility.among(query.labels()), filter).page(query);
   }
 
   /**

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.hash.Hashing;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.label.v1.Edit;
 import dev.assetmanagerd.log.v1.ChangeLabels;
@@ -116,7 +117,9 @@ class AssetSearchTest {
             check(registry, request, all.stream().filter(matches).sorted(order).toList());
             check(
                 registry,
-                request.setReverse(true).setType(AssetType.ASSET_TYPE_ROOTFS),
+                request
+                    .setReverse(true)
+                    .setFilter(AssetFilter.newBuilder().setType(AssetType.ASSET_TYPE_ROOTFS)),
                 all.stream()
                     .filter(matches.and(asset -> asset.getTypeValue() == 2))
                     .sorted(order.reversed())

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.log.v1.Command;
@@ -198,7 +199,10 @@ class SetRulesTest {
   void searchHidesFilesUnlessTheyAreAskedFor() {
     assertThat(found(FindAssetsRequest.newBuilder())).containsExactly("s", "kernel");
     assertThat(found(FindAssetsRequest.newBuilder().setText("team"))).containsExactly("s");
-    assertThat(found(FindAssetsRequest.newBuilder().setType(AssetType.ASSET_TYPE_SET_FILE)))
+    assertThat(
+            found(
+                FindAssetsRequest.newBuilder()
+                    .setFilter(AssetFilter.newBuilder().setType(AssetType.ASSET_TYPE_SET_FILE))))
         .containsExactly("f");
     assertThat(found(FindAssetsRequest.newBuilder().addIds("f"))).containsExactly("f");
   }

@@ -4,10 +4,10 @@ import com.google.common.base.Strings;
 import com.google.common.collect.ImmutableListMultimap;
 import com.google.common.collect.ListMultimap;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetManagerServiceGrpc;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.cli.base.AssetNameResolver;
 import dev.assetmanagerd.cli.base.AssetTable;
 import dev.assetmanagerd.cli.base.OptionConverters;
@@ -83,19 +83,19 @@ public final class ListCommand extends PagedCommand {
 
   private @Nullable ListMultimap<String, String> channels;
 
+  private AssetFilter filter() {
+    return AssetFilter.newBuilder()
+        .setType(type)
+        .setStatus(status)
+        .putAllLabelSelector(OptionConverters.Label.map(labels))
+        .setWithoutSaves(!saves && forPeople() && status != AssetStatus.ASSET_STATUS_ERROR)
+        .build();
+  }
+
   @Override
   protected Page page(NodeClient client, int size, String token) {
-    boolean withoutSaves = !saves && forPeople() && status != AssetStatus.ASSET_STATUS_ERROR;
     if (words.isEmpty() && name == null && sort.getNumber() == 0 && !reverse) {
-      var request =
-          ListAssetsRequest.newBuilder()
-              .setType(type)
-              .setStatus(status)
-              .setWithoutSaves(withoutSaves)
-              .putAllLabelSelector(OptionConverters.Label.map(labels))
-              .setPageSize(size)
-              .setPageToken(token)
-              .build();
+      var request = FilteredRequests.list(filter()).setPageSize(size).setPageToken(token).build();
       var page = client.read(AssetManagerServiceGrpc.getListAssetsMethod(), request);
       return page(client, page.getAssetsList(), page.getNextPageToken());
     }
@@ -108,16 +108,12 @@ public final class ListCommand extends PagedCommand {
     var page =
         AssetNameResolver.find(
             client,
-            FindAssetsRequest.newBuilder()
+            FilteredRequests.find(filter())
                 .setText(
                     words.stream()
                         .map(word -> ShortIds.inSearch(word, client))
                         .collect(Collectors.joining(" ")))
                 .setName(Strings.nullToEmpty(name))
-                .setType(type)
-                .setStatus(status)
-                .setWithoutSaves(withoutSaves)
-                .putAllLabelSelector(OptionConverters.Label.map(labels))
                 .setSort(sort)
                 .setReverse(reverse)
                 .setPageSize(size)

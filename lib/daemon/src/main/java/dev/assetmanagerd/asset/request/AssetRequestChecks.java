@@ -2,10 +2,10 @@ package dev.assetmanagerd.asset.request;
 
 import com.google.protobuf.ByteString;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.BuildOptions;
-import dev.assetmanagerd.api.v1.ListAssetsRequest;
 import dev.assetmanagerd.api.v1.QueryAssetsRequest;
 import dev.assetmanagerd.api.v1.RegisterAssetRequest;
 import dev.assetmanagerd.api.v1.StorageBackend;
@@ -111,13 +111,13 @@ public final class AssetRequestChecks {
     return FieldChecks.text("source_image", value, FieldChecks.MAX_LOCATION_CHARS);
   }
 
-  public static AssetQuery list(ListAssetsRequest request) {
+  public static AssetQuery list(AssetFilter filter, int pageSize, String pageToken) {
     return query(
-        request.getTypeValue(),
-        request.getStatusValue(),
-        request.getLabelSelectorMap(),
-        request.getPageSize(),
-        request.getPageToken());
+        filter.getTypeValue(),
+        filter.getStatusValue(),
+        filter.getLabelSelectorMap(),
+        pageSize,
+        pageToken);
   }
 
   /** The id that the caller suggests for a build's result; empty for none. */

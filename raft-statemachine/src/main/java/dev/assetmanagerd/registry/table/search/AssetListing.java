@@ -1,6 +1,7 @@
 package dev.assetmanagerd.registry.table.search;
 
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.model.AssetCursor;
@@ -56,14 +57,17 @@ public final class AssetListing {
 
   private final Sql sql;
   private final Visibility visibility;
-  private final boolean withoutSaves;
+  private final AssetFilter filter;
 
   public AssetListing(Sql sql) {
-    this(sql, Visibility.ALL, /* withoutSaves= */ false);
+    this(sql, Visibility.ALL, AssetFilter.getDefaultInstance());
   }
 
-  public AssetListing(Sql sql, Visibility visibility, boolean withoutSaves) {
-    this.withoutSaves = withoutSaves;
+  /**
+   * @param filter narrows every query by its {@link AssetConditions}
+   */
+  public AssetListing(Sql sql, Visibility visibility, AssetFilter filter) {
+    this.filter = filter;
     this.visibility = visibility;
     this.sql = sql;
   }
@@ -155,7 +159,7 @@ public final class AssetListing {
       builder.add(" AND a.type" + SetRows.NO_FILE);
     }
     builder.probes(labels, "a.created_at", "a.id");
-    builder.add(withoutSaves ? " AND " + SearchFilter.NO_SAVE : "");
+    builder.narrow(filter, sql);
     builder.page(query, visibility, "a.created_at", "a.id");
     return builder.build();
   }
@@ -177,7 +181,7 @@ public final class AssetListing {
       builder.add(" AND a.status = ?", query.status().getNumber());
     }
     builder.probes(labels.subList(1, labels.size()), "d.created_at", "d.asset_id");
-    builder.add(withoutSaves ? " AND " + SearchFilter.NO_SAVE : "");
+    builder.narrow(filter, sql);
     builder.page(query, visibility, "d.created_at", "d.asset_id");
     return builder.build();
   }
@@ -216,6 +220,11 @@ public final class AssetListing {
         add(" AND p.value = ?", label.value());
         add(" AND p.created_at = " + createdAt + " AND p.asset_id = " + id + ")");
       }
+    }
+
+    void narrow(AssetFilter filter, Sql sql) {
+      AssetConditions.toSql(filter, sql, Visibility.appendingTo(arguments))
+          .forEach(condition -> add(" AND " + condition));
     }
 
     void page(AssetQuery query, Visibility visibility, String createdAt, String id) {

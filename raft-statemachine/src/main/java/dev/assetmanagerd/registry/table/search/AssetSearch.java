@@ -62,7 +62,8 @@ public final class AssetSearch {
   private final long offset;
 
   /**
-   * @param request must be valid; its page size and token are ignored
+   * @param request must be valid. Its page size and token are ignored, and so are the fields that
+   *     its filter has too
    * @param last null for the first page
    */
   public AssetSearch(
@@ -106,7 +107,8 @@ public final class AssetSearch {
   /** Returns up to this many matches, as far as {@code PageBytes} reads, and their total. */
   public FindAssetsResponse.Builder find(int limit) {
     long most = offset + FEW;
-    long known = filter.isAtMostByType() ? sql.integer(COUNT, request.getTypeValue()) : 0;
+    long known =
+        filter.isAtMostByType() ? sql.integer(COUNT, request.getFilter().getTypeValue()) : 0;
     Matches matches = known > FEW ? null : collect(most + 1);
     boolean more = matches != null && matches.count() > most;
     List<String> page = matches == null || more ? readInOrder(limit) : sort(matches, limit);

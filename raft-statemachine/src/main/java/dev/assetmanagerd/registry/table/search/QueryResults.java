@@ -2,6 +2,7 @@ package dev.assetmanagerd.registry.table.search;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.Asset;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.Standing;
@@ -92,7 +93,7 @@ public record QueryResults(ReadContext context, Visibility visibility) {
   private AssetPage inOrder(AssetQuery query, String arch) {
     if (!isByRank(query)) {
       StandingRows standings = new StandingRows(context);
-      return new AssetListing(context.sql, visibility, /* withoutSaves= */ false)
+      return new AssetListing(context.sql, visibility, AssetFilter.getDefaultInstance())
           .filtered(query, asset -> Standings.answers(query, arch, asset, standings.of(asset)));
     }
     List<Asset> assets = new ArrayList<>();

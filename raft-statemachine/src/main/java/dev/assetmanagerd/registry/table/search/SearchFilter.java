@@ -3,6 +3,7 @@ package dev.assetmanagerd.registry.table.search;
 import com.google.common.base.Ascii;
 import com.google.common.base.CharMatcher;
 import com.google.common.base.Splitter;
+import dev.assetmanagerd.api.v1.AssetFilter;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.registry.sql.ReadContext;
 import dev.assetmanagerd.registry.sql.Sql;
@@ -22,10 +23,6 @@ public final class SearchFilter {
   private static final int PREFIX_CHARS_MIN = 6;
 
   private static final int TRIGRAMS_MAX = 32;
-
-  /** The asset {@code a} is not the save of a VM. */
-  static final String NO_SAVE =
-      "NOT EXISTS (SELECT 1 FROM snapshots AS s WHERE s.id = a.id AND s.vm <> '')";
 
   /** No text has this trigram. */
   private static final String NOWHERE = quoted(SearchIndex.trigramOfType(0));
@@ -56,8 +53,9 @@ public final class SearchFilter {
 
   SearchFilter(ReadContext context, Visibility visibility, FindAssetsRequest request) {
     sql = context.sql;
-    if (request.getTypeValue() != 0) {
-      String trigram = SearchIndex.trigramOfType(request.getTypeValue());
+    AssetFilter filter = request.getFilter();
+    if (filter.getTypeValue() != 0) {
+      String trigram = SearchIndex.trigramOfType(filter.getTypeValue());
       conditions.add("substr(a.text, -3) = " + bind(trigram));
       inText.add(quoted(trigram));
     } else if (hidesFiles(request)) {
@@ -65,13 +63,9 @@ public final class SearchFilter {
     }
     int byType = conditions.size();
     if (!visibility.equals(Visibility.ALL)) {
-      conditions.add(visibility.among(request.getLabelSelectorMap()).shows("a.id", this::bind));
+      conditions.add(visibility.among(filter.getLabelSelectorMap()).shows("a.id", this::bind));
     }
-    // Without any saves, the condition would only make the search and its count slower.
-    if (request.getWithoutSaves()
-        && sql.integer("SELECT EXISTS (SELECT 1 FROM snapshots WHERE vm > '')") > 0) {
-      conditions.add(NO_SAVE);
-    }
+    conditions.addAll(AssetConditions.toSql(filter, sql, this::bind));
     if (request.getIdsCount() > 0) {
       String ids = "[\"" + String.join("\",\"", request.getIdsList()) + "\"]"; // no id has a quote
       narrow.add("a.id IN (SELECT value FROM json_each(" + bind(ids) + "))");
@@ -86,7 +80,7 @@ public final class SearchFilter {
     if (!request.getNameFrom().isEmpty()) {
       conditions.add("a.name >=  %s COLLATE NOCASE".formatted(bind(request.getNameFrom())));
     }
-    int status = request.getStatusValue();
+    int status = filter.getStatusValue();
     if (status == AssetStatus.ASSET_STATUS_AVAILABLE_VALUE) {
       conditions.add("a.status = " + status);
     } else if (status != 0) {
@@ -98,7 +92,7 @@ public final class SearchFilter {
     }
     conditions.addAll(narrow);
     words(request.getText()).forEach(this::addWord);
-    request.getLabelSelectorMap().forEach(this::addLabel);
+    filter.getLabelSelectorMap().forEach(this::addLabel);
     atMostByType = conditions.size() == byType;
   }
 
@@ -108,7 +102,7 @@ public final class SearchFilter {
    */
   private boolean hidesFiles(FindAssetsRequest request) {
     return request.getIdsCount() == 0
-        && request.getStatus() != AssetStatus.ASSET_STATUS_ERROR
+        && request.getFilter().getStatus() != AssetStatus.ASSET_STATUS_ERROR
         && sql.integer("SELECT total(assets) FROM type_counts WHERE NOT type" + SetRows.NO_FILE)
             > 0;
   }
