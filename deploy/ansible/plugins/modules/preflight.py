@@ -137,14 +137,14 @@ class Preflight:
         return max(map(int, re.findall(r'"formatLevel": *(\d+)', status)), default=0)
 
     def check_rolling_upgrade(self, wanted, installed):
-        """Below level 11, the new program would not serve until it has replaced the leader and all older programs."""
-        first = FIRST_VERSION_OF_LEVEL[12]
+        """Below level 12, the new program would not serve until it has replaced the leader and all older programs."""
+        first = FIRST_VERSION_OF_LEVEL[13]
         if self.is_older(wanted, first) or not self.is_older(installed, first):
             return
-        if self.run("systemctl", "is-active", "--quiet", NODE)[0] == 0 and 0 < (level := self.format_level()) < 11:
+        if self.run("systemctl", "is-active", "--quiet", NODE)[0] == 0 and 0 < (level := self.format_level()) < 12:
             self.module.fail_json(
-                msg=f"The cluster has format level {level}, and a rolling upgrade to {wanted} needs 11. First upgrade "
-                "to 0.4.0, and run the playbook format_level; see \"Upgrading from 0.4.0\" in CHANGELOG.md.")
+                msg=f"The cluster has format level {level}, and a rolling upgrade to {wanted} needs 12. First upgrade "
+                "to 0.5.0, and run the playbook format_level; see CHANGELOG.md.")
 
     def check_downgrade(self, wanted):
         """Passes if no node answers, because the downgrade may be the remedy."""

@@ -283,7 +283,7 @@ interface Responses {
   "garbage/UndeleteAsset": object;
   "label/ChangeLabels": object;
   "image/InspectAsset": { description: string; warning?: string };
-  "image/PullAsset": object;
+  "image/StartPull": object;
   "label/GetLabels": { labels?: Labels; revision: Int };
   "lease/ListLeases": Paged<{ leases?: Lease[] }>;
   "lease/ListSessions": Paged<{

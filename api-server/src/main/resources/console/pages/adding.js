@@ -141,7 +141,7 @@ export const pullAction = () =>
     ],
     async (form) => {
       const { source, checksum = "", type, name, channel, init } = form;
-      await call("image/PullAsset", {
+      await call("image/StartPull", {
         init: Boolean(init),
         source,
         [checksum.includes("://") ? "checksumsUrl" : "checksum"]: checksum,

@@ -17,15 +17,11 @@ import dev.assetmanagerd.log.v1.RetentionCheck;
 import dev.assetmanagerd.process.FailPoint;
 import dev.assetmanagerd.process.FailPoints;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.retention.AssetKeepers;
-import dev.assetmanagerd.registry.retention.Keeper;
 import dev.assetmanagerd.registry.retention.RetentionPolicy;
 import dev.assetmanagerd.text.DurationText;
 import io.grpc.Deadline;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -70,47 +66,35 @@ public final class AssetDeletion {
     if (!request.getUnlessKept() || request.getForce()) {
       Optional<RetainedSaveDescription> save =
           registry.readLocal(view -> RetainedSaveDescription.find(view, id));
-      return propose(scope, command, new Before(save, "", false, Optional.empty()), deadline);
+      return propose(
+          scope, command, new Before(save, "", RetentionCheck.getDefaultInstance()), deadline);
     }
     Before before = registry.readAndWait(scope, deadline, view -> before(view, id));
-    before.check().ifPresent(deletion::setCheck);
-    return before.check().isEmpty() && !before.kept().isEmpty() && !before.refused()
-        ? kept(id, before)
-        : propose(scope, command, before, deadline);
+    deletion.setCheck(before.check());
+    return propose(scope, command, before, deadline);
   }
 
   /**
    * What the registry knows before the deletion, and no longer afterwards.
    *
    * @param kept says what keeps the asset, but refuses only a deletion with unless_kept
-   * @param refused whether something else refuses any deletion without force
-   * @param check empty if the format level has none
+   * @param check only for a deletion with unless_kept
    */
   private record Before(
-      Optional<RetainedSaveDescription> save,
-      String kept,
-      boolean refused,
-      Optional<RetentionCheck> check) {}
+      Optional<RetainedSaveDescription> save, String kept, RetentionCheck check) {}
 
   private static Before before(RegistryView view, String id) {
     var keepers = new AssetKeepers(view.context(), RetentionPolicy.of(view.context(), 0));
     Optional<Asset> asset =
         view.asset(id).filter(found -> found.getStatus() != AssetStatus.ASSET_STATUS_DELETING);
-    Map<Boolean, List<Keeper>> refusing =
-        asset.stream()
-            .flatMap(keepers::atAnyAge)
-            .collect(
-                Collectors.partitioningBy(
-                    keeper -> AssetKeepers.refusesAnyDeletion(view.context(), id, keeper)));
     return new Before(
         RetainedSaveDescription.find(view, id),
-        refusing.getOrDefault(false, List.of()).stream()
+        asset.stream()
+            .flatMap(keepers::atAnyAge)
+            .filter(keeper -> !AssetKeepers.refusesAnyDeletion(view.context(), id, keeper))
             .map(keeper -> KeeperDescription.of(view, asset.orElseThrow(), keeper, 0).getMessage())
             .collect(Collectors.joining("; ")),
-        !refusing.getOrDefault(true, List.of()).isEmpty(),
-        view.has(FormatFeature.RETENTION)
-            ? Optional.of(keepers.checkFor(asset.stream().toList()))
-            : Optional.empty());
+        keepers.checkFor(asset.stream().toList()));
   }
 
   private DeleteAssetResponse propose(

@@ -4,19 +4,16 @@ import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.base.Threads;
 import dev.assetmanagerd.call.RpcTable;
 import dev.assetmanagerd.call.UnaryResponses;
-import dev.assetmanagerd.call.errors.FieldChecks;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.console.v1.ConsoleServiceGrpc;
 import dev.assetmanagerd.console.v1.GetOverviewRequest;
 import dev.assetmanagerd.console.v1.GetOverviewResponse;
-import dev.assetmanagerd.console.v1.SearchAssetsRequest;
-import dev.assetmanagerd.console.v1.SearchAssetsResponse;
+import dev.assetmanagerd.console.v1.GetUsageRequest;
+import dev.assetmanagerd.console.v1.GetUsageResponse;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.table.search.ConsoleQueries;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import java.util.Locale;
 import java.util.concurrent.ExecutorService;
-import java.util.function.Function;
 
 /** Answers the calls that only the console makes. */
 public final class ConsoleService implements AutoCloseable {
@@ -44,12 +41,7 @@ public final class ConsoleService implements AutoCloseable {
 
   public void bindTo(RpcTable rpcs) {
     rpcs.blocking(ConsoleServiceGrpc.getGetOverviewMethod(), this::getOverview);
-    rpcs.blocking(ConsoleServiceGrpc.getSearchAssetsMethod(), threads, "text", this::searchAssets);
-    rpcs.blocking(
-        ConsoleServiceGrpc.getGetUsageMethod(),
-        threads,
-        "usage",
-        request -> read(ConsoleQueries::usage));
+    rpcs.blocking(ConsoleServiceGrpc.getGetUsageMethod(), threads, "usage", this::getUsage);
   }
 
   private GetOverviewResponse getOverview(GetOverviewRequest request) {
@@ -73,21 +65,10 @@ public final class ConsoleService implements AutoCloseable {
     return settings.toBuilder().setVms(vms.count()).setSaves(vms.countSaves()).build();
   }
 
-  private SearchAssetsResponse searchAssets(SearchAssetsRequest request) {
-    SearchAssetsRequest checked =
-        request.toBuilder()
-            .setText(FieldChecks.text("text", request.getText(), FieldChecks.MAX_NAME_CHARS))
-            .setType(FieldChecks.anyType("type", request.getTypeValue()))
-            .putAllLabelSelector(
-                FieldChecks.labels("label_selector", request.getLabelSelectorMap()))
-            .build();
-    return read(survey -> survey.search(checked));
-  }
-
-  private <T> T read(Function<ConsoleQueries, T> question) {
+  private GetUsageResponse getUsage(GetUsageRequest request) {
     UnaryResponses.checkAwaited();
     return registry.readLinearizableAndWait(
-        registry.deadline(), view -> question.apply(view.consoleQueries()));
+        registry.deadline(), view -> view.consoleQueries().usage());
   }
 
   @Override

@@ -214,7 +214,6 @@ public final class AgentService {
             .setLeads(raft.isLeader())
             .setLacksSnapshots(directory.lacksSnapshots(agentId))
             .setSignsRequests(direct.isOffered())
-            .setAcceptsLayers(true) // agents of 0.4.0 ask
             .addAllLeasedAssetIds(
                 registry.<List<String>>readLocal(view -> view.leasedBy(host, MAX_LEASED)))
             .setPolicyVersion(System.identityHashCode(signatures.policy()));
@@ -314,8 +313,7 @@ public final class AgentService {
           "has %d entries; at most %d are allowed"
               .formatted(request.getAssetIdsCount(), DESCRIBED_MAX));
     }
-    DescribeAssetsResponse.Builder response =
-        DescribeAssetsResponse.newBuilder().setAcceptsLayers(true);
+    DescribeAssetsResponse.Builder response = DescribeAssetsResponse.newBuilder();
     for (String id : request.getAssetIdsList()) {
       view.deleted()
           .ofId(id, MAX_DELETIONS)

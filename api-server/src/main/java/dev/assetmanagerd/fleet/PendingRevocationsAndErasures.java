@@ -28,8 +28,7 @@ public record PendingRevocationsAndErasures(
   ReportResponse of(ReportRequest report) {
     ReportResponse.Builder orders =
         ReportResponse.newBuilder().setConfinesVms(confinesVms).setLineage(lineage);
-    // An older agent would get the same orders again and again.
-    if (report.getLineage().isEmpty() || ownership.mayRefuse()) {
+    if (ownership.mayRefuse()) {
       return orders.build();
     }
     return registry.readLocal(view -> {

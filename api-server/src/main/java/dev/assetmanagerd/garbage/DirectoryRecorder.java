@@ -3,7 +3,6 @@ package dev.assetmanagerd.garbage;
 import com.google.common.collect.Comparators;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Sets;
-import dev.assetmanagerd.api.v1.Asset;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.base.JobThread;
 import dev.assetmanagerd.call.CallScope;
@@ -14,19 +13,15 @@ import dev.assetmanagerd.host.prepare.PreparedDirectories;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.RecordDirectories;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.FormatFeature;
-import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.model.RegistryException;
 import dev.assetmanagerd.registry.table.AssetRows;
 import dev.assetmanagerd.registry.table.DirectoryRows;
 import io.grpc.StatusRuntimeException;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
@@ -53,13 +48,11 @@ public final class DirectoryRecorder {
   private static final int RENEWALS_PER_LIFETIME = 8;
 
   private final RegistryAccess registry;
-  private final Clock clock;
   private final Duration lifetime;
   private final Duration renewal;
 
   private DirectoryRecorder(NodeContext node, Duration maxAge) {
     this.registry = node.registry();
-    this.clock = node.clock();
     this.lifetime = Comparators.max(maxAge, MIN_LIFETIME);
     this.renewal = lifetime.dividedBy(RENEWALS_PER_LIFETIME);
   }
@@ -125,9 +118,7 @@ public final class DirectoryRecorder {
         reported.stream()
             .anyMatch(id -> left.getOrDefault(id, Long.MAX_VALUE) <= lifetime.toMillis());
     List<String> added =
-        reported.stream()
-            .filter(id -> left.containsKey(id) ? renews : needsRecord(view, id))
-            .toList();
+        reported.stream().filter(id -> left.containsKey(id) ? renews : exists(view, id)).toList();
     Supplier<RecordDirectories.Host.Builder> change =
         () -> RecordDirectories.Host.newBuilder().setHost(host);
     return Stream.concat(
@@ -139,30 +130,18 @@ public final class DirectoryRecorder {
         .toList();
   }
 
-  /** Until the cluster is upgraded, a directory can only renew the time of its asset's last use. */
-  private boolean needsRecord(RegistryView view, String id) {
-    Optional<Asset> asset =
-        AssetRows.withoutLabels(view.context().sql, id)
-            .filter(found -> found.getStatus() != AssetStatus.ASSET_STATUS_DELETING);
-    if (asset.isEmpty() || view.has(FormatFeature.RETENTION)) {
-      return asset.isPresent();
-    }
-    return asset.get().getStatus() == AssetStatus.ASSET_STATUS_AVAILABLE
-        && view.isIdle(
-            asset.get(), IdleThreshold.at(clock.instant().getEpochSecond(), renewal.toSeconds()));
+  private static boolean exists(RegistryView view, String id) {
+    return AssetRows.withoutLabels(view.context().sql, id)
+        .filter(found -> found.getStatus() != AssetStatus.ASSET_STATUS_DELETING)
+        .isPresent();
   }
 
   private void propose(List<RecordDirectories.Host> changes) {
     Command.Builder command = Command.newBuilder();
-    if (registry.<Boolean>readLocal(view -> view.has(FormatFeature.RETENTION))) {
-      command
-          .getRecordDirectoriesBuilder()
-          .addAllHosts(changes)
-          .setTtlMillis(lifetime.plus(renewal).toMillis());
-    } else {
-      changes.forEach(
-          change -> command.getTouchAssetsBuilder().addAllAssetIds(change.getAddedAssetIdsList()));
-    }
+    command
+        .getRecordDirectoriesBuilder()
+        .addAllHosts(changes)
+        .setTtlMillis(lifetime.plus(renewal).toMillis());
     registry.proposeAndWait(
         CallScope.ofThisNode(), command, Deadlines.after(RegistryAccess.STEP_TIMEOUT));
   }

@@ -2,7 +2,6 @@ package dev.assetmanagerd.garbage;
 
 import com.google.common.collect.Lists;
 import dev.assetmanagerd.api.v1.Asset;
-import dev.assetmanagerd.api.v1.AssetType;
 import dev.assetmanagerd.api.v1.ExactAsset;
 import dev.assetmanagerd.call.CallScope;
 import dev.assetmanagerd.call.errors.FieldChecks;
@@ -10,7 +9,6 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.MarkDeleting;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.command.ExpectedObjects;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.model.IdleThreshold;
 import dev.assetmanagerd.registry.retention.AssetKeepers;
 import dev.assetmanagerd.registry.retention.RetentionPolicy;
@@ -118,7 +116,7 @@ final class GarbageSearch {
       after = asset;
     }
     return byAge.entrySet().stream()
-        .map(same -> batch(view, keepers, same.getKey(), same.getValue()))
+        .map(same -> batch(keepers, same.getKey(), same.getValue()))
         .toList();
   }
 
@@ -127,18 +125,14 @@ final class GarbageSearch {
         + view.sets().files(asset).stream().mapToInt(Asset::getSerializedSize).sum();
   }
 
-  private static Batch batch(
-      RegistryView view, AssetKeepers keepers, RetentionPolicy.Age age, List<Asset> assets) {
-    MarkDeleting.Builder deletion =
+  private static Batch batch(AssetKeepers keepers, RetentionPolicy.Age age, List<Asset> assets) {
+    return new Batch(
+        assets,
         MarkDeleting.newBuilder()
             .addAllAssetIds(Lists.transform(assets, Asset::getId))
-            .setMinIdleSeconds(age.seconds());
-    if (view.has(FormatFeature.RETENTION)) {
-      deletion.setRule(age.rule()).setCheck(keepers.checkFor(assets));
-    } else {
-      deletion.setKeepKernels(
-          assets.stream().anyMatch(asset -> asset.getType() == AssetType.ASSET_TYPE_KERNEL));
-    }
-    return new Batch(assets, deletion.build());
+            .setMinIdleSeconds(age.seconds())
+            .setRule(age.rule())
+            .setCheck(keepers.checkFor(assets))
+            .build());
   }
 }

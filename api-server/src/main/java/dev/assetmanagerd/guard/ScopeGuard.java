@@ -6,23 +6,19 @@ import dev.assetmanagerd.access.Caller;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.call.registry.RegistryAccess;
 import dev.assetmanagerd.model.AccessScope;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
-import java.util.function.IntSupplier;
 
 /**
  * Keeps the calls of a caller within its scope. {@link ScopedRequests} checks each request, the
  * handler gets a registry that lacks all other assets, and {@link ScopedResponses} checks each
  * response. The registry checks the commands. May block. Thread-safe.
- *
- * @param level the format level of this node's registry
  */
-public record ScopeGuard(RegistryAccess registry, IntSupplier level) implements ServerInterceptor {
+public record ScopeGuard(RegistryAccess registry) implements ServerInterceptor {
   @Override
   public <Q, S> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, S> call, Metadata headers, ServerCallHandler<Q, S> next) {
@@ -31,14 +27,6 @@ public record ScopeGuard(RegistryAccess registry, IntSupplier level) implements 
       return next.startCall(call, headers);
     }
     ScopedCall<Q, S> scoped = new ScopedCall<>(call, new ScopedResponses(registry, scope));
-    // Below this level, the leader may be a program that would take a forwarded call as unlimited.
-    if (!FormatFeature.SCOPES.isIn(level.getAsInt())) {
-      scoped.abort(
-          ApiErrors.failedPrecondition(
-              "the caller's scope %s needs format level %d; upgrade all nodes, and run `cluster upgrade`"
-                  .formatted(scope, FormatFeature.SCOPES.level())));
-      return new ServerCall.Listener<>() {};
-    }
     ScopedRequests requests = new ScopedRequests(registry, scope);
     return new SimpleForwardingServerCallListener<>(
         Contexts.interceptCall(RegistryAccess.limitedTo(scope), scoped, headers, next)) {

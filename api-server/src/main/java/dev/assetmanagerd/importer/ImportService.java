@@ -26,7 +26,6 @@ import dev.assetmanagerd.log.v1.ImportAssets;
 import dev.assetmanagerd.log.v1.ImportLeases;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.TouchAssets;
-import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.registry.RegistryView;
 import dev.assetmanagerd.registry.model.ImportPreview;
 import dev.assetmanagerd.settings.LeaseLimits;
@@ -117,13 +116,13 @@ public final class ImportService implements AutoCloseable {
     for (OldAsset old : request.getAssetsList()) {
       command.addItems(rows.asset(old));
     }
-    ImportPreview preview = preview(kind(command), view -> view.previewImport(command.build()));
+    ImportPreview preview = preview(view -> view.previewImport(command.build()));
     if (!preview.changes()) {
       return assets(preview.results());
     }
     verifyBlobs(command, preview, request);
     if (request.getDryRun()) {
-      return assets(preview(kind(command), view -> view.previewImport(command.build())).results());
+      return assets(preview(view -> view.previewImport(command.build())).results());
     }
     Outcome outcome = propose(scope, kind(command));
     return assets(outcome.getAssetsImported().getResultsList());
@@ -203,8 +202,7 @@ public final class ImportService implements AutoCloseable {
                 .collect(Collectors.toUnmodifiableSet())
             : Set.of();
     Command.Builder kind = Command.newBuilder().setImportLeases(command);
-    ImportPreview preview =
-        preview(kind, view -> view.previewImport(command.build(), planned::contains));
+    ImportPreview preview = preview(view -> view.previewImport(command.build(), planned::contains));
     if (request.getDryRun() || !preview.changes()) {
       return leases(preview.results());
     }
@@ -232,16 +230,8 @@ public final class ImportService implements AutoCloseable {
     return dryRun ? Optional.empty() : registry.replayed(scope, registry.deadlineAfterTransfer());
   }
 
-  /** Throws if the registry's format level does not support imports yet, also in a dry run. */
-  private ImportPreview preview(
-      Command.Builder command, Function<RegistryView, ImportPreview> query) {
-    return registry.readLinearizableAndWait(
-        registry.deadlineAfterTransfer(),
-        view -> {
-          FormatLevels.refusal(command.build(), view.formatLevel())
-              .ifPresent(RegistryAccess::accepted);
-          return query.apply(view);
-        });
+  private ImportPreview preview(Function<RegistryView, ImportPreview> query) {
+    return registry.readLinearizableAndWait(registry.deadlineAfterTransfer(), query::apply);
   }
 
   private Outcome propose(CallScope scope, Command.Builder command) {

@@ -11,7 +11,6 @@ import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.LeasesGranted;
 import dev.assetmanagerd.log.v1.ReleaseLeases;
 import dev.assetmanagerd.log.v1.RenewLeases;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import io.grpc.Deadline;
 import java.time.Duration;
 import java.util.List;
@@ -63,9 +62,7 @@ public final class InternalReadLeases {
 
   /** Like {@link #take}, for a read that is no use of the asset if its caller says so. */
   public Held takeToRead(CallScope scope, String assetId, String purpose, Deadline deadline) {
-    boolean noUse =
-        !scope.isUse() && registry.<Boolean>readLocal(view -> view.has(FormatFeature.RETENTION));
-    return take(scope, List.of(assetId), purpose, noUse, deadline);
+    return take(scope, List.of(assetId), purpose, /* noUse= */ !scope.isUse(), deadline);
   }
 
   private Held take(

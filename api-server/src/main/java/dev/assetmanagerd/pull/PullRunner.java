@@ -179,7 +179,7 @@ public final class PullRunner implements LocalBuilds.Maker, AutoCloseable {
         .setMetadata(metadata);
   }
 
-  /** Callers of PullAsset cannot set source_image. */
+  /** Callers of StartPull cannot set source_image. */
   static boolean isAutomatic(PullAssetRequest request) {
     return !request.getMetadata().getSourceImage().isEmpty();
   }

@@ -20,7 +20,6 @@ import dev.assetmanagerd.manifest.VmSettingsFile;
 import dev.assetmanagerd.model.WarningReason;
 import dev.assetmanagerd.prepare.RegistryAssetResolver;
 import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.vm.SaveRows;
 import dev.assetmanagerd.registry.table.vm.VmRows;
 import dev.assetmanagerd.set.SetService;
@@ -115,13 +114,11 @@ public record VmHeadPlanner(VmDescriptions vms, SignaturePolicy policy) {
         : vms.view().asset(set).orElseThrow().getLabelsMap();
   }
 
-  private String originChannel(CreateVmRequest request) {
+  private static String originChannel(CreateVmRequest request) {
     String given = request.getOriginChannel();
-    String channel =
-        FieldChecks.isChannel(request.getFrom())
-            ? request.getFrom()
-            : given.isEmpty() ? "" : FieldChecks.channel("origin_channel", given);
-    return vms.view().has(FormatFeature.VM_ORIGIN_CHANNELS) ? channel : "";
+    return FieldChecks.isChannel(request.getFrom())
+        ? request.getFrom()
+        : given.isEmpty() ? "" : FieldChecks.channel("origin_channel", given);
   }
 
   private Warning forkWarning(String name, VmRecord vm, boolean ownerIsSilent) {

@@ -2,24 +2,20 @@ package dev.assetmanagerd.garbage;
 
 import static dev.assetmanagerd.server.node.ServiceFixture.kernel;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.api.v1.GarbageCollectRequest;
 import dev.assetmanagerd.api.v1.GetAssetRequest;
 import dev.assetmanagerd.api.v1.PrepareAssetsRequest;
 import dev.assetmanagerd.base.DurableFiles;
 import dev.assetmanagerd.call.LocalRegistry;
 import dev.assetmanagerd.log.v1.Command;
-import dev.assetmanagerd.registry.FormatLevels;
 import dev.assetmanagerd.server.node.ServiceFixture;
 import dev.assetmanagerd.transfer.v1.DownloadAssetRequest;
 import dev.assetmanagerd.transfer.v1.TransferServiceGrpc;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -85,30 +81,6 @@ class UseOfAssetsTest {
     assertThat(cluster.collect()).isEmpty();
     cluster.passDays(1);
     assertThat(cluster.collect()).containsExactly("image");
-  }
-
-  @Test
-  void beforeTheClusterIsUpgradedDirectoriesAndKernelsAreKeptToo() throws IOException {
-    cluster.close();
-    cluster = new CollectedCluster(atLevelEleven());
-    cluster.images(Map.of(), "image", "unused");
-    cluster.upload(kernel("linux").setId("linux"));
-    prepare("image", "vm");
-    download("unused", "false");
-
-    cluster.passDays(6);
-    report();
-    cluster.passDays(6);
-
-    assertThat(cluster.gc(GarbageCollectRequest.newBuilder())).containsExactly("unused");
-    assertThat(cluster.delete("linux").getMessage()).contains("rule kernels");
-    assertThatThrownBy(() -> cluster.set("name: 'a' keep: 1")).hasMessageContaining("upgrade");
-  }
-
-  private Path atLevelEleven() throws IOException {
-    Path old = Files.createDirectory(directory.resolve("old"));
-    LocalRegistry.raise(old.resolve("registry.db"), FormatLevels.LOWEST_SERVED);
-    return old;
   }
 
   @Test

@@ -116,7 +116,7 @@ class ConfinedHostTest {
   /** The answer has other VMs, unless the node leaves them out. */
   private static final String FILTERED =
       """
-      FindAssets GetUsage ListAssets ListDeletedAssets ListSets ListVms QueryAssets SearchAssets
+      FindAssets GetUsage ListAssets ListDeletedAssets ListSets ListVms QueryAssets
       """;
 
   /** These name no VM, or answer as if it did not exist. */

@@ -169,11 +169,11 @@ class DataDirectoryOfAnOlderProgramTest {
 
     nodes.get(1).launch().awaitReady();
     node.awaitReady();
-    assertThat(levels()).startsWith(11);
+    assertThat(levels()).startsWith(12);
     assertHoldsAllThatItHeld();
 
     nodes.get(2).launch().awaitReady();
-    assertReplicasAreEqualAt(11);
+    assertReplicasAreEqualAt(12);
   }
 
   /** The level at which data of this level is served until an operator raises it. */

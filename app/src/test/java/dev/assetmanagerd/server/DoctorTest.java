@@ -280,7 +280,7 @@ class DoctorTest {
     node.launch().awaitReady();
     assertThat(examine().of("format-level"))
         .startsWith("warning: ")
-        .contains("level 11 of " + FormatLevels.HIGHEST, "cluster upgrade");
+        .contains("level 12 of " + FormatLevels.HIGHEST, "cluster upgrade");
   }
 
   /** Starts Raft alone, so nothing raises the level. */

@@ -46,7 +46,7 @@ class ScopeAdmissionTest {
   }
 
   @Test
-  void scopedCallerIsRefusedUntilTheClusterIsUpgraded() throws Exception {
+  void scopeHoldsOnDataFromBeforeScopes() throws Exception {
     ReleasedData.unzip("level-11.zip", directory);
     TestNode node =
         servers
@@ -58,9 +58,12 @@ class ScopeAdmissionTest {
     String list = "asset.v1.AssetManagerService/ListAssets";
     Map<String, String> scoped = Map.of("authorization", "Bearer " + token);
 
-    assertThat(node.call(list, "{}", scoped).body()).contains("needs format level 12");
-    node.run("cluster", "upgrade");
     assertThat(node.call(list, "{}", scoped).body()).isEqualTo("{}");
+    assertThat(node.call(list, "{\"filter\": {\"type\": 1}}", scoped).body()).isEqualTo("{}");
+    assertThat(
+            node.call(list, "{\"filter\": {\"labelSelector\": {\"team\": \"api\"}}}", scoped)
+                .body())
+        .contains("permission_denied");
   }
 
   @Test

@@ -77,7 +77,7 @@ final class LargestCallsTest {
   private static final String OF_SESSIONS = ".*Session|AttachLeases";
 
   /** These read all labels of the registry, and take turns. Waiting for all would take long. */
-  private static final String SURVEYS = "FindAssets|SearchAssets|GetUsage|RecoverVms";
+  private static final String SURVEYS = "FindAssets|GetUsage|RecoverVms";
 
   private static final String WAITING =
       "QueryAssets|(Await|Poll|Watch|Pull|StartPull).*|Report|(Add|Replace)Member";

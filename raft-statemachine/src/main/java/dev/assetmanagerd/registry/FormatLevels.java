@@ -27,7 +27,7 @@ public final class FormatLevels {
    * A node serves only from this level on, and the leader raises older data to it. Only code that
    * applies the log, or that reads a registry before it is raised, may ask for older features.
    */
-  public static final int LOWEST_SERVED = 11;
+  public static final int LOWEST_SERVED = 12;
 
   /** The highest format level that this program supports. It is open until the next release. */
   public static final int HIGHEST =

@@ -8,7 +8,6 @@ import com.google.common.collect.Lists;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.assetmanagerd.api.v1.AssetStatus;
 import dev.assetmanagerd.api.v1.AssetType;
-import dev.assetmanagerd.console.v1.SearchAssetsRequest;
 import dev.assetmanagerd.log.v1.Command;
 import dev.assetmanagerd.log.v1.PurgeDeleted;
 import dev.assetmanagerd.model.AssetQuery;
@@ -274,7 +273,6 @@ final class SampleReads {
       case "Erasure" -> List.of(view.erasures().lastOf("erased-last").orElseThrow());
       case "Channel" -> List.of(view.channels().find("channel/last").orElseThrow());
       case "Quota" -> view.quotas();
-      case "SearchAssetsRequest" -> List.of(SearchAssetsRequest.getDefaultInstance());
       case "AuditQuery" -> List.of(new AuditQuery(null, null, null, null, null, null, PAGE));
       case "AssetQuery" ->
           Stream.concat(

@@ -75,7 +75,6 @@ class WorkPerOperationTest {
           entry("BlobQueries.locationsOf", SAME_BYTES),
           entry("BuildRows.ofResult", "searches the builds of seven days"),
           entry("ChannelRows.all", "there are at most 1000 channels"),
-          entry("ConsoleQueries.search", TOTAL),
           entry("ConsoleQueries.usage", TOTAL),
           entry("DeletedAssetRows.addedTo", TOTAL),
           entry("DeletedAssetRows.numbersOfSaves [reused, [", "see RECOVER_ERASURE"),

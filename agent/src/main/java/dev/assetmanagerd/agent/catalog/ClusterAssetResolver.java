@@ -190,13 +190,7 @@ public record ClusterAssetResolver(
   }
 
   private static ResolveAssetsRequest.Builder request(List<String> references) {
-    return ResolveAssetsRequest.newBuilder()
-        .addAllAssetIds(references)
-        // Nodes of 0.4.0 take an agent without these flags for an older one.
-        .setObeysRefusals(true)
-        .setKnowsSets(true)
-        .setKnowsPacks(true)
-        .setKnowsLayers(true);
+    return ResolveAssetsRequest.newBuilder().addAllAssetIds(references);
   }
 
   private static List<String> ids(List<KnownAsset> assets) {

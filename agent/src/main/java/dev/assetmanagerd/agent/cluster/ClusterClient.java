@@ -7,7 +7,6 @@ import dev.assetmanagerd.base.Await;
 import dev.assetmanagerd.call.CallHeaders;
 import dev.assetmanagerd.call.errors.ApiErrors;
 import dev.assetmanagerd.cluster.peer.connection.ForwardedHeaders;
-import dev.assetmanagerd.lease.v1.LeaseServiceGrpc;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
@@ -72,9 +71,7 @@ public record ClusterClient(
     headers.put(RequestId.HEADER, RequestId.of(received));
     Caller.passOn(headers);
     headers.discardAll(CallHeaders.LEASE_ID);
-    // Keeping a session twice does no harm, and a node of 0.4.0 would store each key for an hour.
     if (MethodAccessRule.of(method).changes()
-        && !method.equals(LeaseServiceGrpc.getKeepSessionMethod())
         && !headers.containsKey(CallHeaders.IDEMPOTENCY_KEY)) {
       headers.put(CallHeaders.IDEMPOTENCY_KEY, UUID.randomUUID().toString());
     }

@@ -137,7 +137,7 @@ record ClaimProtocol(String host, VmOwnership.Registry registry) {
             && now.getTruncated()
             && now.getRegistry().equals(then.getRegistry())
             && now.getSequence() > then.getSequence();
-    return now.getEnded() || forgotten || !answer.hasHistory(); // older nodes cannot tell
+    return now.getEnded() || forgotten;
   }
 
   /** Returns the claim with what an answer says about it. */
@@ -152,7 +152,6 @@ record ClaimProtocol(String host, VmOwnership.Registry registry) {
     }
     ClaimHistory now = answer.getHistory();
     if (answer.getOwns()
-        && answer.hasHistory()
         && (!now.getRegistry().equals(grant.getHistory().getRegistry())
             || now.getEpoch() != grant.getHistory().getEpoch()
             || now.getSupportsRuns() != grant.getHistory().getSupportsRuns())) {

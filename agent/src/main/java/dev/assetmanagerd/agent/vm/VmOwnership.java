@@ -378,7 +378,7 @@ final class VmOwnership {
     return Optional.of(protocol.send(none, HostState.Step.STEP_READ).answer())
         .filter(SyncVmResponse::hasVm)
         .map(answer ->
-            (seen != 0 && answer.hasHistory())
+            seen != 0
                 ? seen < answer.getHistory().getFirstRevision()
                 : save.getAcceptedAt() < answer.getVm().getCreatedAt());
   }

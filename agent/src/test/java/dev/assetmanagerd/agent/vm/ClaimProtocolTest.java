@@ -223,19 +223,6 @@ class ClaimProtocolTest extends OwnershipFixture {
   }
 
   @Test
-  void olderNodeIsSentNoRunAndCanEndAClaim() throws Exception {
-    cluster.olderNode = true;
-    prepare("/a");
-    prepare("/b");
-    reports.send("vm");
-    assertThat(cluster.vm.getOwner().getDirectory()).isEqualTo("/b");
-    assertThat(cluster.vm.getOwner().getRun()).isZero();
-    cluster.forceRelease();
-    ownership.confirm("vm");
-    assertThat(claims.all()).isEmpty();
-  }
-
-  @Test
   void vmThatTheClusterHasLostIsAdoptedWithItsPendingSaves() throws Exception {
     Claim claim = prepare("/a");
     save("s1", false);

@@ -24,7 +24,6 @@ final class FakeRegistry implements VmOwnership.Registry {
   long claim;
   boolean exists = true;
   boolean reachable = true;
-  boolean olderNode;
   boolean losesAnswers;
   boolean overloadedOnce;
 
@@ -72,11 +71,10 @@ final class FakeRegistry implements VmOwnership.Registry {
     if (losesAnswers) {
       throw ApiErrors.unavailable("the answer is lost");
     }
-    SyncVmResponse.Builder answer =
-        SyncVmResponse.newBuilder().setVm(vm).setOwns(claim != 0 && claim == state.getClaim());
-    return (olderNode
-            ? answer
-            : answer.setHistory(history.setEnded(ended.contains(state.getClaim()))))
+    return SyncVmResponse.newBuilder()
+        .setVm(vm)
+        .setOwns(claim != 0 && claim == state.getClaim())
+        .setHistory(history.setEnded(ended.contains(state.getClaim())))
         .build();
   }
 

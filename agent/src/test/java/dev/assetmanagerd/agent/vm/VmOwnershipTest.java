@@ -267,7 +267,9 @@ class VmOwnershipTest extends OwnershipFixture {
     assertThat(ownership.isOfEarlierVm(save)).isFalse();
     cluster.history.setFirstRevision(6);
     assertThat(ownership.isOfEarlierVm(save)).isTrue();
-    cluster.olderNode = true;
+
+    // The entries of older agents have no revision.
+    save = save.toBuilder().setSet(save.getSet().toBuilder().clearSeenRevision()).build();
     cluster.vm.setCreatedAt(save.getAcceptedAt());
     assertThat(ownership.isOfEarlierVm(save)).isFalse();
     cluster.vm.setCreatedAt(save.getAcceptedAt() + 1);

@@ -14,8 +14,6 @@ import dev.assetmanagerd.log.v1.IdempotencyKey;
 import dev.assetmanagerd.log.v1.Outcome;
 import dev.assetmanagerd.log.v1.RecordRefusal;
 import dev.assetmanagerd.log.v1.Rejection;
-import dev.assetmanagerd.registry.RegistryView;
-import dev.assetmanagerd.registry.model.FormatFeature;
 import dev.assetmanagerd.registry.table.apply.RefusedKeys;
 import dev.assetmanagerd.vm.v1.ReleaseVmRequest;
 import io.grpc.Context;
@@ -56,9 +54,6 @@ public final class FinalAnswers implements ServerInterceptor {
 
   private final RegistryAccess registry;
 
-  /** The highest level seen so far. It saves each write a query. */
-  private volatile int formatLevel;
-
   public FinalAnswers(RegistryAccess registry) {
     this.registry = registry;
   }
@@ -69,7 +64,7 @@ public final class FinalAnswers implements ServerInterceptor {
     CallScope scope = CallScope.current();
     MethodDescriptor<Q, S> method = call.getMethodDescriptor();
     try {
-      if (scope.idempotencyKey().isEmpty() || !covers(scope, method)) {
+      if (scope.idempotencyKey().isEmpty() || !covers(method)) {
         return next.startCall(call, headers);
       }
       scope.stampWith(key -> scope.givenStamp().orElseGet(() -> nextStamp(key)));
@@ -84,17 +79,9 @@ public final class FinalAnswers implements ServerInterceptor {
     return new Attempt<>(call, headers, next, scope).start();
   }
 
-  private boolean covers(CallScope scope, MethodDescriptor<?, ?> method) {
-    if (!MethodAccessRule.of(method).changes()
-        || IGNORING_KEYS.contains(method.getBareMethodName())) {
-      return false;
-    }
-    FormatFeature needed =
-        scope.isOfVmService() ? FormatFeature.FINAL_REFUSALS : FormatFeature.ALL_REFUSALS_FINAL;
-    if (!needed.isIn(formatLevel)) {
-      formatLevel = registry.readLocal(RegistryView::formatLevel);
-    }
-    return needed.isIn(formatLevel);
+  private static boolean covers(MethodDescriptor<?, ?> method) {
+    return MethodAccessRule.of(method).changes()
+        && !IGNORING_KEYS.contains(method.getBareMethodName());
   }
 
   private long nextStamp(String key) {

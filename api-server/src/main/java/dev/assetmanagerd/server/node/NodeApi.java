@@ -89,7 +89,7 @@ final class NodeApi {
             gate,
             forwarding,
             features.offset(),
-            new ScopeGuard(features.node().registry(), level.level()),
+            new ScopeGuard(features.node().registry()),
             features.guard(),
             new FinalAnswers(features.node().registry()));
     List<ServerServiceDefinition> services =

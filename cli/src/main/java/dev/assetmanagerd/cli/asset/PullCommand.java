@@ -75,7 +75,7 @@ final class PullCommand extends AbstractPullCommand {
         request(source).setChecksum(checksum).setChecksumsUrl(checksums).build();
     PullAssetResponse begun =
         passwordFile == null
-            ? begin(client, request)
+            ? change(client, ImageServiceGrpc.getStartPullMethod(), request)
             : change(
                 client,
                 ImageServiceGrpc.getStartPullWithLoginMethod(),
@@ -95,14 +95,5 @@ final class PullCommand extends AbstractPullCommand {
     try (InputStream in = file.toString().equals("-") ? System.in : Files.newInputStream(file)) {
       return FileText.decode(in.readNBytes(64 << 10)).strip();
     }
-  }
-
-  private PullAssetResponse begin(NodeClient client, PullAssetRequest request) {
-    return change(
-        client,
-        init || warming.warm
-            ? ImageServiceGrpc.getStartPullMethod()
-            : ImageServiceGrpc.getPullAssetMethod(),
-        request);
   }
 }

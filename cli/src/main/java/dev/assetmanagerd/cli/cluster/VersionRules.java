@@ -21,9 +21,9 @@ final class VersionRules {
   private static final int FIRST_LEVEL = 2;
 
   /** The first release that serves only from {@link #LOWEST_SERVED_LEVEL} on. */
-  private static final ReleaseNumber MIGRATING = new ReleaseNumber(0, 5);
+  private static final ReleaseNumber MIGRATING = new ReleaseNumber(0, 6);
 
-  private static final int LOWEST_SERVED_LEVEL = 11;
+  private static final int LOWEST_SERVED_LEVEL = 12;
 
   private static final String ONE_MINOR =
       "the versions of one cluster may be one minor version apart";
@@ -141,9 +141,9 @@ final class VersionRules {
         && to.flatMap(ReleaseNumber::of).filter(target -> target.isBefore(MIGRATING)).isEmpty()) {
       return CheckResult.problem(
           "format-level",
-          "%d, and a rolling upgrade to 0.5 or later needs %d"
+          "%d, and a rolling upgrade to 0.6 or later needs %d"
               .formatted(highest, LOWEST_SERVED_LEVEL),
-          "first run `cluster upgrade` with 0.4.0 on all nodes; install it again where you have replaced it. Or stop all nodes, and upgrade them and the agents together. Neither can be undone");
+          "first run `cluster upgrade` with 0.5.0 on all nodes; install it again where you have replaced it. Or stop all nodes, and upgrade them and the agents together. Neither can be undone");
     }
     return formatLevel(highest, known);
   }

@@ -54,8 +54,8 @@ class UpgradeRulesTest {
         .setReady(true)
         .setAppliedIndex(COMMITTED)
         .setVersion(version)
-        .setFormatLevel(11)
-        .setFormatLevelMax(11);
+        .setFormatLevel(12)
+        .setFormatLevelMax(12);
   }
 
   private static NodeStatus.Builder silent() {
@@ -203,25 +203,25 @@ class UpgradeRulesTest {
   void formatLevelIsTheSameOnAllNodesAndKnownToAll() {
     clusterOf("0.1.0", "0.1.0", "0.1.0");
     status.getNodesBuilder(1).setFormatLevel(2);
-    assertOnlyProblem(BEGIN, "format-level", "n1 is at 11, n2 is at 2");
+    assertOnlyProblem(BEGIN, "format-level", "n1 is at 12, n2 is at 2");
 
-    status.getNodesBuilder(1).setFormatLevel(11).setFormatLevelMax(0);
+    status.getNodesBuilder(1).setFormatLevel(12).setFormatLevelMax(0);
     assertOnlyProblem(BEGIN, "format-level", "a node's program knows 2");
 
-    status.getNodesBuilderList().forEach(node -> node.setFormatLevel(11).setFormatLevelMax(12));
+    status.getNodesBuilderList().forEach(node -> node.setFormatLevel(12).setFormatLevelMax(13));
     assertThat(found(ask(BEGIN), "format-level").result()).isEqualTo(Result.warning);
     assertThat(found(ask(BEGIN), "format-level").advice()).contains("cluster upgrade");
   }
 
   @Test
-  void rollingUpgradeToThisReleaseNeedsLevelEleven() {
-    clusterOf("0.4.0", "0.4.0", "0.4.0");
-    status.getNodesBuilderList().forEach(node -> node.setFormatLevel(10));
+  void rollingUpgradeToThisReleaseNeedsLevelTwelve() {
+    clusterOf("0.5.0", "0.5.0", "0.5.0");
+    status.getNodesBuilderList().forEach(node -> node.setFormatLevel(11));
 
-    assertOnlyProblem(question(null, "0.5.0"), "format-level", "10, and a rolling upgrade");
-    assertOnlyProblem(question("n2", null), "format-level", "needs 11");
-    assertThat(found(ask(BEGIN), "format-level").advice()).contains("cluster upgrade", "0.4.0");
-    assertThat(found(ask(question(null, "0.4.1")), "format-level").result())
+    assertOnlyProblem(question(null, "0.6.0"), "format-level", "11, and a rolling upgrade");
+    assertOnlyProblem(question("n2", null), "format-level", "needs 12");
+    assertThat(found(ask(BEGIN), "format-level").advice()).contains("cluster upgrade", "0.5.0");
+    assertThat(found(ask(question(null, "0.5.1")), "format-level").result())
         .isEqualTo(Result.warning);
   }
 

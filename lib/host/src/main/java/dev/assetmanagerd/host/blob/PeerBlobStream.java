@@ -108,7 +108,7 @@ public final class PeerBlobStream implements SparseChannel {
       throws IOException {
     if (wanted == null) {
       isIndex = true;
-      request.setIndex(true).setLength(1); // older nodes send that byte of the blob
+      request.setIndex(true).setLength(1); // ignored, but a length of 0 is refused
     } else {
       part = wanted;
       leftBytes = Math.min(wanted.length(), LENGTH_MAX);

@@ -363,7 +363,6 @@ public record VmRows(Sql sql, int formatLevel, long clockMillis) {
             .findFirst()
             .orElse(ClaimResult.getDefaultInstance());
     return ClaimHistory.newBuilder()
-        .setRecordsResults(FormatFeature.CLAIM_RESULTS.isIn(formatLevel))
         .setSaveNumber(
             vm.getClaim() == state.getClaim() ? vm.getSaveNumber() : result.getSaveNumber())
         .setCutShort(result.getCutShort())
